@@ -36,7 +36,7 @@
 %% Identifies the messages of one attempt or timer.
 -type tag() :: {alarm, reference()}.
 %% The outcome that an exited instance has not written.
--type unwritten() :: none | succeeded | {failed, paxos_kv_entity_record:alarm()}.
+-type unwritten() :: none | succeeded | {failed, paxos_kv_entity_record:alarm(), Error :: binary()}.
 
 -record(attempt, {
     tag :: tag(),
@@ -48,9 +48,11 @@
     %% The alarm whose callback has begun.
     fired = none :: paxos_kv_entity_record:alarm() | none,
     span :: paxos_kv_entity_meter:span() | undefined,
-    %% The caller of the request fire, and its reply.
+    %% The caller of the request fire or retry, and its reply.
     from :: gen_server:from() | none,
-    result = no_alarm :: ok | no_alarm | {failed, binary()} | indeterminate
+    result = no_alarm :: ok | no_alarm | {failed, binary()} | indeterminate,
+    %% Why the instance has exited during the callback, if the result is indeterminate.
+    crash = <<>> :: binary()
 }).
 
 -record(alarm, {
@@ -143,7 +145,8 @@ schedule(#alarm{open = true, pending = #{wake := Wake}, position = Position} = A
 schedule(A) ->
     cancel_timer(A#alarm{position = infinity}).
 
-%% @doc Sends the instance whatever is next: requests, the due alarm, or that for a request fire.
+%% @doc Sends the instance whatever is next: requests, the due alarm, or that for a request fire
+%% or retry.
 -spec advance(paxos_kv_entity_inbox:inbox(), alarm()) -> {paxos_kv_entity_inbox:inbox(), alarm()}.
 advance(Inbox, #alarm{attempt = undefined, position = Position} = A) ->
     Advanced = paxos_kv_entity_inbox:advance(Position, Inbox),
@@ -152,17 +155,26 @@ advance(Inbox, #alarm{attempt = undefined, position = Position} = A) ->
             {Advanced, A};
         alarm ->
             {Advanced, offer(A#alarm.pending, none, A)};
-        {fire, From, Rest} ->
-            advance(Rest, fire(From, A))
+        {Op, From, Rest} ->
+            advance(Rest, fire(Op, From, A))
     end;
 advance(Inbox, #alarm{attempt = #attempt{phase = deferred}} = A) ->
     {paxos_kv_entity_inbox:advance(infinity, Inbox), A};
 advance(Inbox, A) ->
     {Inbox, A}.
 
-fire(From, #alarm{subject = {#{alarms := true}, _}} = A) ->
+fire(fire, From, #alarm{subject = {#{alarms := true}, _}} = A) ->
     offer(any, From, A);
-fire(From, A) ->
+%% A retry skips only the backoff, and never the time that the entity has set.
+fire(retry, From, #alarm{subject = {#{alarms := true}, _}, pending = Pending} = A) ->
+    case is_map(Pending) andalso paxos_kv_clock:time_until(maps:get(at, Pending)) =:= 0 of
+        true ->
+            offer(Pending, From, A);
+        false ->
+            reply(From, no_alarm),
+            A
+    end;
+fire(_, From, A) ->
     reply(From, {failed, <<"the entity's host does not fire alarms; set its option alarms">>}),
     A.
 
@@ -244,7 +256,7 @@ count(Failure, #alarm{subject = Subject, attempt = #attempt{span = Span}}) ->
     Failure.
 
 conclude(Result, #alarm{server = Server, attempt = T} = A) ->
-    ok = paxos_kv_entity_firing:conclude(Server, Result =:= ok),
+    ok = paxos_kv_entity_firing:conclude(Server, Result),
     set_timer(?STEP_CHECK, A#alarm{attempt = T#attempt{phase = writing, result = Result}}).
 
 %% A postponed alarm still fires on time. If the outcome was written, update/2 ends the delay.
@@ -285,8 +297,8 @@ after_exit(Reason, #alarm{attempt = T} = A) ->
         #attempt{phase = writing} ->
             Closed#alarm{attempt = T#attempt{phase = exited}};
         #attempt{} ->
-            _ = count(failure(Reason, A), A),
-            Closed#alarm{attempt = T#attempt{phase = exited, result = indeterminate}}
+            {failed, Crash} = count(failure(Reason, A), A),
+            Closed#alarm{attempt = T#attempt{phase = exited, result = indeterminate, crash = Crash}}
     end.
 
 %% @doc Counts a failed start as an attempt if the alarm is near, so that the starts back off.
@@ -294,8 +306,10 @@ after_exit(Reason, #alarm{attempt = T} = A) ->
 after_failed_start(Reason, #alarm{pending = Pending} = A) ->
     case is_near(A) of
         true ->
+            {failed, Cause} = failure(Reason, A),
+            Result = {failed, paxos_kv_entity_report:describe({message, {start_failed, Cause}})},
             A#alarm{attempt = #attempt{tag = {alarm, make_ref()}, phase = exited, fired = Pending,
-                                       from = none, result = failure(Reason, A)}};
+                                       from = none, result = Result}};
         false ->
             A
     end.
@@ -305,9 +319,10 @@ after_failed_start(Reason, #alarm{pending = Pending} = A) ->
 unwritten(#alarm{attempt = #attempt{phase = exited, result = ok, fired = Fired},
                  pending = Fired}) ->
     succeeded;
-unwritten(#alarm{attempt = #attempt{phase = exited, result = Result, fired = Fired}})
-  when Result =/= ok ->
-    {failed, Fired};
+unwritten(#alarm{attempt = #attempt{phase = exited, result = {failed, Error}, fired = Fired}}) ->
+    {failed, Fired, Error};
+unwritten(#alarm{attempt = #attempt{phase = exited, result = indeterminate} = T}) ->
+    {failed, T#attempt.fired, T#attempt.crash};
 unwritten(_) ->
     none.
 
@@ -318,8 +333,8 @@ write(none, Record) ->
     Record;
 write(succeeded, Record) ->
     latest(paxos_kv_entity_record:end_alarm(Record), Record);
-write({failed, Fired}, Record) ->
-    latest(paxos_kv_entity_record:fail_alarm(Fired, Record), Record).
+write({failed, Fired, Error}, Record) ->
+    latest(paxos_kv_entity_record:fail_alarm(Fired, Error, Record), Record).
 
 latest({ok, Record}, _) ->
     Record;

@@ -23,6 +23,7 @@
 }).
 
 -type from() :: {Slot :: pid(), paxos_kv_entity_alarm:tag()}.
+-type outcome() :: ok | {failed, Error :: binary()}.
 -type trace() :: {sent | began, from()}.
 
 %% @doc Makes Server fire its alarm if that is Expected. If the alarm was postponed, Server only
@@ -32,11 +33,11 @@ offer(Server, Tag, Expected) ->
     paxos_kv_entity_step:send(Server, ?MODULE, {offer, {self(), Tag}, Expected}).
 
 %% @doc Makes Server end the alarm that it has fired, or back off.
--spec conclude(pid(), HasSucceeded :: boolean()) -> ok.
-conclude(Server, HasSucceeded) ->
-    paxos_kv_entity_step:send(Server, ?MODULE, {conclude, HasSucceeded}).
+-spec conclude(pid(), outcome()) -> ok.
+conclude(Server, Outcome) ->
+    paxos_kv_entity_step:send(Server, ?MODULE, {conclude, Outcome}).
 
--spec step({offer, from(), paxos_kv_entity_record:alarm() | any} | {conclude, boolean()}) -> ok.
+-spec step({offer, from(), paxos_kv_entity_record:alarm() | any} | {conclude, outcome()}) -> ok.
 step({offer, From, Expected}) ->
     case paxos_kv_entity_instance:alarm() of
         #{at := At, wake := Wake} = Expected when At > Wake ->
@@ -46,13 +47,14 @@ step({offer, From, Expected}) ->
         _ ->
             notify(From, done)
     end;
-step({conclude, HasSucceeded}) ->
+step({conclude, Outcome}) ->
     #firing{from = From, alarm = Fired} = erase(?MODULE),
     %% After full, the slot finds the alarm unchanged, and delays it.
-    _ = case paxos_kv_entity_instance:alarm() of
-            Fired when not HasSucceeded ->
-                paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:fail_alarm/1);
-            Fired ->
+    _ = case {paxos_kv_entity_instance:alarm(), Outcome} of
+            {Fired, {failed, Error}} ->
+                Fail = fun(Record) -> paxos_kv_entity_record:fail_alarm(Error, Record) end,
+                paxos_kv_entity_instance:with_record(Fail);
+            {Fired, ok} ->
                 paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:end_alarm/1);
             _ ->
                 ok

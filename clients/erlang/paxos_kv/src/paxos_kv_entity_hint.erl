@@ -13,10 +13,11 @@
 -module(paxos_kv_entity_hint).
 
 -export([of_alarm/1,
-         create/3,
+         create/4,
          step/3,
          withdraw/4,
          renew/4,
+         renew_with_failure/3,
          check/4,
          discard/4]).
 
@@ -24,9 +25,12 @@
          due/4]).
 
 -export_type([hint/0,
+              value/0,
               entry/0]).
 
 -type hint() :: remembered | {Wake :: pos_integer(), Token :: non_neg_integer()}.
+%% The hint of an alarm's next attempt has the failure of the last one.
+-type value() :: 0 | paxos_kv_entity_failure:failure().
 -type entry() :: {Id :: binary(), hint(), paxos_kv:rev()}.
 -type filter() :: fun((Id :: binary(), hint()) -> boolean()).
 
@@ -38,13 +42,13 @@ of_alarm(#{}) ->
     none.
 
 %% @doc Like renew/4, but also returns whether the hint was absent.
--spec create(atom(), binary(), hint()) -> {created | ok, paxos_kv:rev()} | {error, term()}.
-create(Kind, Id, Hint) ->
-    case paxos_kv:put(key(Kind, Id, Hint), 0, [mutable, created]) of
+-spec create(atom(), binary(), hint(), value()) -> {created | ok, paxos_kv:rev()} | {error, term()}.
+create(Kind, Id, Hint, Value) ->
+    case paxos_kv:put(key(Kind, Id, Hint), Value, [mutable, created]) of
         {ok, _, Rev, true} ->
             {created, Rev};
         {ok, _, Rev, false} ->
-            renew(Kind, Id, Hint, Rev);
+            paxos_kv_entity_store:overwrite(key(Kind, Id, Hint), Value, Rev);
         Error ->
             Error
     end.
@@ -66,6 +70,18 @@ withdraw(Kind, Id, Hint, Rev) ->
     {ok, paxos_kv:rev()} | {error, term()}.
 renew(Kind, Id, Hint, Rev) ->
     paxos_kv_entity_store:overwrite(key(Kind, Id, Hint), 0, Rev).
+
+%% @doc Like renew/4, but keeps the failure in an existing hint.
+-spec renew_with_failure(atom(), binary(), hint()) -> {ok, paxos_kv:rev()} | {error, term()}.
+renew_with_failure(Kind, Id, Hint) ->
+    case paxos_kv:put(key(Kind, Id, Hint), 0, [mutable, created]) of
+        {ok, _, Rev, true} ->
+            {ok, Rev};
+        {ok, Value, Rev, false} ->
+            paxos_kv_entity_store:overwrite(key(Kind, Id, Hint), Value, Rev);
+        Error ->
+            Error
+    end.
 
 %% @doc Reads the record, and returns it unless it proves the hint obsolete, which is then deleted.
 -spec check(atom(), binary(), hint(), paxos_kv:rev()) ->

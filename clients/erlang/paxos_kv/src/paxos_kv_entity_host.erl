@@ -31,7 +31,7 @@
 -define(IS_OP(Op),
         (Op =:= call orelse Op =:= cast orelse Op =:= start orelse Op =:= adopt orelse
          Op =:= delete orelse Op =:= stop orelse Op =:= fire orelse Op =:= casts orelse
-         Op =:= once orelse Op =:= mail)).
+         Op =:= once orelse Op =:= mail orelse Op =:= retry)).
 -define(IS_TIMEOUT(Ms), (is_integer(Ms) andalso Ms >= 0)).
 
 -record(state, {
@@ -116,12 +116,21 @@ handle_call({once, Id, Request, #{} = Options}, From, S) when is_binary(Id) ->
     end;
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
     {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};
-handle_call({Op, Id}, From, S) when Op =:= start orelse Op =:= delete, is_binary(Id) ->
+handle_call({Op, Id}, From, S)
+  when Op =:= start orelse Op =:= delete orelse Op =:= retry, is_binary(Id) ->
     {noreply, route(From, {Op, Id, [], ?DEFAULT_TIMEOUT}, note_request(S))};
-handle_call({delete, Id, Options}, From, S) when Options =:= #{}; Options =:= #{force => false} ->
-    handle_call({delete, Id}, From, S);
-handle_call({delete, Id, Options}, From, S) when is_binary(Id), Options =:= #{force => true} ->
-    {noreply, route(From, {delete, Id, force, ?DEFAULT_TIMEOUT}, note_request(S))};
+handle_call({retry, Id, Positions}, From, S) when is_binary(Id), is_binary(Positions) ->
+    {noreply, route(From, {mail, Id, Positions, ?DEFAULT_TIMEOUT}, note_request(S))};
+handle_call({delete, Id, #{} = Options}, From, S) when is_binary(Id) ->
+    Defaults = #{force => false, messages => false},
+    case maps:merge(Defaults, Options) of
+        #{force := Force, messages := Messages} = All
+          when is_boolean(Force), is_boolean(Messages), map_size(All) =:= map_size(Defaults) ->
+            Names = [force || Force] ++ [messages || Messages],
+            {noreply, route(From, {delete, Id, Names, ?DEFAULT_TIMEOUT}, note_request(S))};
+        _ ->
+            {noreply, reply(From, {error, bad_request}, S)}
+    end;
 handle_call(activity, From, #state{kind = #{table := Table}} = S) ->
     ok = paxos_kv_entity_watchdog:send_activity(Table, From),
     {noreply, S};

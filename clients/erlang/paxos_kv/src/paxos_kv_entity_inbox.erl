@@ -43,7 +43,7 @@
 -record(inbox, {
     subject :: paxos_kv_entity_report:subject(),
     budget :: paxos_kv_entity_budget:budget() | none,
-    %% The requests that are not in the mailbox. The request fire is queued like a call.
+    %% The requests that are not in the mailbox. fire and retry are queued like calls.
     calls = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
     casts = paxos_kv_entity_queue:new() :: paxos_kv_entity_queue:queue(),
     mailbox = paxos_kv_entity_mailbox:closed() :: paxos_kv_entity_mailbox:mailbox(),
@@ -118,7 +118,7 @@ set_flow(Flow, #inbox{mailbox = Mailbox} = I) ->
     I#inbox{flow = Flow, mailbox = paxos_kv_entity_mailbox:recall(Mailbox)}.
 
 %% @doc Sends requests to the instance. It stops at the position of a due alarm and at a request
-%% fire: see take_turn/2.
+%% fire or retry: see take_turn/2.
 -spec advance(Alarm :: position(), inbox()) -> inbox().
 advance(Alarm, I) ->
     case [Request || Request <- next(Alarm, I), may_send(Request, I)] of
@@ -166,11 +166,13 @@ send(Request, #inbox{mailbox = Mailbox, subject = Subject} = I) ->
     end.
 
 %% @doc Returns what advance/2 has stopped at, once the instance has handled all earlier requests.
--spec take_turn(Alarm :: position(), inbox()) -> none | alarm | {fire, gen_server:from(), inbox()}.
+-spec take_turn(Alarm :: position(), inbox()) ->
+    none | alarm | {fire | retry, gen_server:from(), inbox()}.
 take_turn(Alarm, #inbox{flow = Flow, mailbox = Mailbox} = I) when Flow =:= all; Flow =:= sparing ->
     case is_idle(I) andalso paxos_kv_entity_mailbox:is_open(Mailbox) andalso next(Alarm, I) of
         [Fire] ->
-            {fire, paxos_kv_entity_request:from(Fire), finish(none, Fire, remove(Fire, I))};
+            Rest = finish(none, Fire, remove(Fire, I)),
+            {paxos_kv_entity_request:op(Fire), paxos_kv_entity_request:from(Fire), Rest};
         [] when Alarm =/= infinity ->
             alarm;
         _ ->

@@ -8,8 +8,8 @@
 -define(GATE_TIMEOUT, 5000).
 
 %% @doc Writes the outcome of the last instance's alarm, and performs an action of the lifecycle.
--spec run(claim | inspect | {release, idle | wanted} | delete, paxos_kv_entity_record:tenure(),
-          Id :: binary(), paxos_kv_entity_record:claim() | unclaimed,
+-spec run(claim | inspect | {release, idle | wanted} | delete | delete_with_messages,
+          paxos_kv_entity_record:tenure(), Id :: binary(), paxos_kv_entity_record:claim() | unclaimed,
           paxos_kv_entity_alarm:unwritten()) ->
     {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | released | {error, term()}.
 run(Action, Tenure, Id, Record, Unwritten) ->
@@ -34,12 +34,20 @@ perform({release, To}, _, _, Record) ->
     ok = paxos_kv_entity_record:release(To, Record),
     released;
 perform(delete, Tenure, Id, Record) ->
+    released_unless_failed(delete(Tenure, Id, Record));
+%% No instance runs before the release, so none can replace a timer with the next one.
+perform(delete_with_messages, #{kind := Kind} = Tenure, Id, Record) ->
     case delete(Tenure, Id, Record) of
         ok ->
-            released;
+            released_unless_failed(paxos_kv_entity_message:drop_all(Kind, Id));
         Error ->
             Error
     end.
+
+released_unless_failed(ok) ->
+    released;
+released_unless_failed(Error) ->
+    Error.
 
 %% Only a record whose value is lost is deleted without a claim.
 delete(Tenure, Id, unclaimed) ->

@@ -6,6 +6,7 @@
          read/1,
          check/2,
          back_off/2,
+         drop_all/2,
          make_due/1,
          fold/5]).
 
@@ -31,8 +32,6 @@
     absent | {early, At :: integer()} | {delayed, Ms :: non_neg_integer()} | {blocked, key()} |
     {error, term()}.
 
-%% The maximum size of the text of an error, in bytes.
--define(MAX_ERROR, 200).
 %% The highest number of failures whose encoding has one byte.
 -define(MAX_SMALL_INTEGER, 255).
 %% The longest delay before a message is read again, in milliseconds.
@@ -132,8 +131,11 @@ back_off(Key, Text) ->
     case read(Key) of
         {ok, #{failures := Failures} = Value, Rev} ->
             Delay = paxos_kv_entity_record:alarm_backoff(Failures),
-            Delayed = Value#{failures := Failures + 1, retry_at := paxos_kv_clock:now() + Delay},
-            case write_backoff(Key, Rev, Delayed, Text) of
+            Now = paxos_kv_clock:now(),
+            Delayed = Value#{failures := Failures + 1, retry_at := Now + Delay},
+            Cause = #{error => paxos_kv_entity_failure:shorten(Text),
+                      failed => paxos_kv_entity_failure:origin(Failures + 1, Now)},
+            case write_backoff(Key, Rev, Delayed, Cause) of
                 %% The abort of a failed commit can change the rev.
                 {error, {changed, _, _}} ->
                     back_off(Key, Text);
@@ -144,9 +146,9 @@ back_off(Key, Text) ->
             Obstacle
     end.
 
-write_backoff(Key, Rev, Delayed, Text) ->
-    case paxos_kv:swap(Key, Rev, Delayed#{error := shorten(Text)}) of
-        {error, full} ->
+write_backoff(Key, Rev, Delayed, Cause) ->
+    case paxos_kv:swap(Key, Rev, maps:merge(Delayed, Cause)) of
+        {error, Reason} when Reason =:= full; Reason =:= too_large ->
             paxos_kv:swap(Key, Rev, without_growth(Delayed));
         Result ->
             Result
@@ -157,10 +159,26 @@ without_growth(#{failures := Failures} = Value) when Failures =:= ?MAX_SMALL_INT
 without_growth(Value) ->
     Value.
 
-%% The comprehension ends at a character that the limit has cut.
-shorten(Text) ->
-    Prefix = binary:part(Text, 0, min(byte_size(Text), ?MAX_ERROR)),
-    <<<<Char/utf8>> || <<Char/utf8>> <= Prefix>>.
+%% @doc Deletes the messages to an entity. It lists the keys of all messages of the kind.
+-spec drop_all(atom(), binary()) -> ok | {error, term()}.
+drop_all(Kind, Id) ->
+    Select = fun(Keys, Found) -> [Key || Key <- Keys, element(4, Key) =:= Id] ++ Found end,
+    case paxos_kv_entity_store:retry(fun() -> fold(Kind, 1, infinity, Select, []) end) of
+        {ok, Keys} ->
+            drop(Keys);
+        Error ->
+            Error
+    end.
+
+drop([]) ->
+    ok;
+drop([Key | Others]) ->
+    case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete_key(Key) end) of
+        Result when Result =:= ok; Result =:= {error, not_found} ->
+            drop(Others);
+        Error ->
+            Error
+    end.
 
 %% @doc Ends the wait for the time and the backoff, in a test. A due message is not changed, because
 %% that would fail the commit of a running attempt.

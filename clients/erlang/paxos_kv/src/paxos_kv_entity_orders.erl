@@ -4,6 +4,7 @@
 -export([new/0,
          add/2,
          urgent_delete/1,
+         drops_messages/1,
          answer/2]).
 
 -export_type([orders/0]).
@@ -50,6 +51,11 @@ urgent_delete(Orders) ->
         false ->
             none
     end.
+
+%% @doc Whether a delete has the option messages.
+-spec drops_messages(orders()) -> boolean().
+drops_messages(Orders) ->
+    lists:any(fun({Request, _}) -> paxos_kv_entity_request:drops_messages(Request) end, Orders).
 
 -spec answer({ok | moved | error, term()}, orders()) -> orders().
 answer(Result, Orders) ->

@@ -22,7 +22,7 @@
 
 -export_type([ownership/0]).
 
--type action() :: paxos_kv_entity_lifecycle:action().
+-type action() :: paxos_kv_entity_lifecycle:action() | delete_with_messages.
 -type tenure() :: paxos_kv_entity_record:tenure().
 -type unwritten() :: paxos_kv_entity_alarm:unwritten().
 -type handover() :: paxos_kv_entity_handover:handover().

@@ -19,8 +19,8 @@
 
 -export([end_alarm/1,
          move_alarm/1,
-         fail_alarm/1,
          fail_alarm/2,
+         fail_alarm/3,
          alarm_backoff/1]).
 
 -export([confirm/1,
@@ -67,7 +67,9 @@
     meta :: paxos_kv_entity_value:meta(),
     hint_revs = #{} :: hint_revs(),
     %% What has to commit with the write in progress.
-    steps = [] :: [paxos_kv:step()]
+    steps = [] :: [paxos_kv:step()],
+    %% The value of a hint that this write creates.
+    hint_value = 0 :: paxos_kv_entity_hint:value()
 }).
 
 -opaque claim() :: #record{}.
@@ -289,22 +291,33 @@ with_moved_hint(#record{meta = #{alarm := {At, Wake, _}} = Meta} = Record) when 
 with_moved_hint(#record{meta = Meta}) ->
     Meta.
 
-%% @doc Counts a failed attempt of the alarm, and delays the next one.
--spec fail_alarm(claim()) -> result().
-fail_alarm(#record{meta = #{alarm := {At, _, _}} = Meta} = Record) ->
+%% @doc Counts a failed attempt of the alarm, and delays the next one. The new hint has the error,
+%% unless its size would prevent the change.
+-spec fail_alarm(Error :: binary(), claim()) -> result().
+fail_alarm(Error, #record{meta = #{alarm := {At, _, _}} = Meta} = Record) ->
     Failures = maps:get(failures, Meta, 0),
-    Alarm = with_new_hint(At, max(At, paxos_kv_clock:now() + alarm_backoff(Failures)), Record),
-    change_meta(Meta#{alarm := Alarm, failures => Failures + 1}, Record);
-fail_alarm(Record) ->
+    Now = paxos_kv_clock:now(),
+    Alarm = with_new_hint(At, max(At, Now + alarm_backoff(Failures)), Record),
+    Delayed = Meta#{alarm := Alarm, failures => Failures + 1},
+    Failure = paxos_kv_entity_failure:for_hint(Failures + 1, Error, Now),
+    case change_meta(Delayed, Record#record{hint_value = Failure}) of
+        {ok, Changed} ->
+            {ok, Changed#record{hint_value = 0}};
+        {error, Reason} when Reason =:= full; Reason =:= too_large ->
+            change_meta(Delayed, Record);
+        Refusal ->
+            Refusal
+    end;
+fail_alarm(_, Record) ->
     {ok, Record}.
 
-%% @doc Like fail_alarm/1 after the exit of the instance, if the record still has this alarm.
--spec fail_alarm(alarm(), claim()) -> result().
-fail_alarm(Alarm, Record) ->
+%% @doc Like fail_alarm/2 after the exit of the instance, if the record still has this alarm.
+-spec fail_alarm(alarm(), Error :: binary(), claim()) -> result().
+fail_alarm(Alarm, Error, Record) ->
     Fail = fun(Current) ->
                case alarm(Current) of
                    Alarm ->
-                       fail_alarm(Current);
+                       fail_alarm(Error, Current);
                    _ ->
                        {ok, Current}
                end
@@ -498,7 +511,8 @@ transact(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id, rev = Rev} 
 replace_hint(Owner, Old, none, Record) ->
     swap_and_discard(Owner, Old, Record);
 replace_hint(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id} = Record) ->
-    case paxos_kv_entity_store:retry(fun() -> paxos_kv_entity_hint:create(Kind, Id, New) end) of
+    Create = fun() -> paxos_kv_entity_hint:create(Kind, Id, New, Record#record.hint_value) end,
+    case paxos_kv_entity_store:retry(Create) of
         {error, _} = Error ->
             Error;
         {How, Rev} ->

@@ -76,7 +76,7 @@ hints({error, _}, _) ->
 %% An existing hint needs a new rev, because a host may have found it obsolete before a restore.
 start_renewal(Name, Id, Hint) ->
     Scanner = self(),
-    Renew = fun() -> paxos_kv_entity_hint:renew(Name, Id, Hint, unknown) end,
+    Renew = fun() -> paxos_kv_entity_hint:renew_with_failure(Name, Id, Hint) end,
     spawn_link(fun() -> Scanner ! {renewed, paxos_kv_entity_store:retry(Renew)} end).
 
 await_renewals(Running, Limit) when Running =< Limit ->

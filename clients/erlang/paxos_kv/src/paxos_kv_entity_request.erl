@@ -14,6 +14,7 @@
          answer/2]).
 
 -export([key/1,
+         op/1,
          type/1,
          from/1,
          bytes/1,
@@ -23,6 +24,7 @@
          task/1,
          notification/1,
          is_forced/1,
+         drops_messages/1,
          span/1,
          lateness/1]).
 
@@ -145,6 +147,10 @@ answer(Reply, #request{from = From, op = Op, timer = Timer} = Q) ->
 key(#request{key = Key}) ->
     Key.
 
+-spec op(request()) -> op().
+op(#request{op = Op}) ->
+    Op.
+
 -spec type(request()) -> call | cast | attempt | fire | lookup | delete | stop.
 type(#request{op = Op}) when Op =:= casts; Op =:= adopt ->
     cast;
@@ -152,6 +158,8 @@ type(#request{op = Op}) when Op =:= once; Op =:= message ->
     attempt;
 type(#request{op = Op}) when Op =:= start; Op =:= mail ->
     lookup;
+type(#request{op = retry}) ->
+    fire;
 type(#request{op = Op}) ->
     Op.
 
@@ -192,8 +200,18 @@ notification(_) ->
 
 %% @doc Whether the request is a delete with the option force.
 -spec is_forced(request()) -> boolean().
-is_forced(#request{op = Op, body = Body}) ->
-    Op =:= delete andalso Body =:= {encoded, <<"force">>}.
+is_forced(Q) ->
+    is_delete_with(<<"force">>, Q).
+
+%% @doc Whether the request is a delete with the option messages.
+-spec drops_messages(request()) -> boolean().
+drops_messages(Q) ->
+    is_delete_with(<<"messages">>, Q).
+
+is_delete_with(Option, #request{op = delete, body = {encoded, Payload}}) ->
+    lists:member(Option, binary:split(Payload, <<" ">>, [global]));
+is_delete_with(_, _) ->
+    false.
 
 %% @doc Returns the span of a begun request, or starts one for a decoded request.
 -spec span(request()) -> paxos_kv_entity_meter:span().

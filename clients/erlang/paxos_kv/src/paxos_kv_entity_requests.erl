@@ -15,7 +15,8 @@
          settle/2,
          handle/2,
          schedule_tick/1,
-         after_exit/1]).
+         after_exit/1,
+         drop_notifications/1]).
 
 -export([inbox/1,
          set_inbox/2,
@@ -234,6 +235,19 @@ schedule_tick(R) ->
 -spec after_exit(requests()) -> requests().
 after_exit(#requests{inbox = Inbox} = R) ->
     return_calls(R#requests{server = undefined, inbox = paxos_kv_entity_inbox:after_exit(Inbox)}).
+
+%% @doc Acknowledges the waiting notifications, whose repetitions would start a deleted entity
+%% again. Polls find any message that is still pending.
+-spec drop_notifications(requests()) -> requests().
+drop_notifications(#requests{lookups = Lookups} = R) ->
+    Drop = fun(Request, Others) ->
+               refund(Request, R),
+               _ = paxos_kv_entity_request:answer({ok, ok}, Request),
+               paxos_kv_entity_queue:remove(Request, Others)
+           end,
+    Notifications = [Request || Request <- paxos_kv_entity_queue:to_list(Lookups),
+                                paxos_kv_entity_request:op(Request) =:= mail],
+    R#requests{lookups = lists:foldl(Drop, Lookups, Notifications)}.
 
 return_calls(#requests{inbox = Inbox, waiting = Waiting} = R) ->
     {Calls, Rest} = paxos_kv_entity_inbox:take_calls(Inbox),

@@ -11,7 +11,7 @@
 -export_type([op/0,
               result/0]).
 
--type op() :: call | cast | start | delete | stop | fire | adopt | casts | once | mail.
+-type op() :: call | cast | start | delete | stop | fire | retry | adopt | casts | once | mail.
 -type result() ::
     {ok, term()} | {error, paxos_kv_entity:reason()} |
     {error, unavailable | busy | indeterminate, paxos_kv_entity:cause()}.
@@ -124,7 +124,9 @@ encode(mail, Positions) ->
     Positions;
 %% Unlike an option, this can be sent to a host whose info is unknown. Older hosts ignore it.
 encode(delete, force) ->
-    <<"force">>;
+    encode(delete, [force]);
+encode(delete, Options) ->
+    iolist_to_binary(lists:join(" ", [atom_to_binary(Option) || Option <- Options]));
 encode(_, _) ->
     <<>>.
 

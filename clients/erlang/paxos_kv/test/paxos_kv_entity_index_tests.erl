@@ -140,14 +140,14 @@ postponing_keeps_hint_until_release() ->
 
 failed_alarm_backs_off() ->
     Fail = fun(Delay, Claim) ->
-               {ok, Failed} = paxos_kv_entity_record:fail_alarm(Claim),
+               {ok, Failed} = paxos_kv_entity_record:fail_alarm(<<"down">>, Claim),
                #{at := 1, wake := Wake} = paxos_kv_entity_record:alarm(Failed),
                ?assert(Wake >= ?UPPER + Delay div 2 andalso Wake < ?UPPER + 120000),
                Failed
            end,
     First = save(0, claim()),
     Last = lists:foldl(Fail, First, [1000, 2000, 4000, 8000, 16000, 32000, 60000, 60000]),
-    {ok, _} = paxos_kv_entity_record:fail_alarm(paxos_kv_entity_record:alarm(First), First),
+    {ok, _} = paxos_kv_entity_record:fail_alarm(paxos_kv_entity_record:alarm(First), <<>>, First),
     ?assertMatch({ok, {_, _, #{failures := 8}}}, paxos_kv:get(?KEY)),
     ?assertMatch(#{failures := 0}, paxos_kv_entity_record:alarm(save(?LATER, Last))).
 
@@ -167,7 +167,7 @@ alarm_without_reply_fails() ->
     ?assertEqual(none, firing_step()),
 
     TimedOut = paxos_kv_entity_alarm:handle({TimerTag, timeout}, Deferred),
-    ?assertEqual({conclude, false}, firing_step()),
+    ?assertMatch({conclude, {failed, _}}, firing_step()),
     ?assertEqual(TimedOut, paxos_kv_entity_alarm:handle({Tag, ok}, TimedOut)).
 
 await_due(Alarm) ->
