@@ -3,9 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ergo-services/ergo/etf"
@@ -30,9 +28,13 @@ starts nothing. The states are:
   orphaned   its host is gone; it starts like an idle one, or at once if it is remembered
   absent     it has no instance and no state
 
-Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds. The other uses are:
+Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds. A table also
+has the singletons. The other uses are:
 
-  paxoskv entity KIND ID --show     print the saved state, its version and the alarm, without starting the entity
+  paxoskv entity --failing          list the failing alarms and messages with their errors, also for KIND or KIND ID
+  paxoskv entity KIND --retry       run the failing alarms and messages now, or with ID those of one entity
+  paxoskv entity --singletons       list the singletons and their nodes, or with a name only that one
+  paxoskv entity KIND ID --show     print the saved state, its version, the alarm and its error, without starting the entity
   paxoskv entity KIND ID --delete   stop the entity, and delete its state and its alarm
   paxoskv entity KIND --list        list the entities that have a saved state, with their versions and alarms
   paxoskv entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
@@ -40,7 +42,8 @@ Without ID it lists the hosts of KIND, which are serving or draining, and withou
   paxoskv entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
 
 A delete waits for the entity's acknowledged casts. With --force, it kills a callback that has run for the kind's
-shutdown time, and drops those casts.
+shutdown time, and drops those casts. Pending messages and timers stay, and start the entity again, unless you add
+--drop-messages.
 
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
@@ -61,15 +64,22 @@ func (a *entityAction) accepts(arguments int) bool {
 
 // entityArgs are the parsed arguments of the command.
 type entityArgs struct {
-	kind   etf.Atom
-	id     string
-	hasID  bool
-	ticket entitykey.Ticket
-	force  bool
+	kind                 etf.Atom
+	id                   string
+	hasKind, hasID       bool
+	ticket               entitykey.Ticket
+	force, dropsMessages bool
+}
+
+func (args entityArgs) scope() remote.Scope {
+	return remote.Scope{Kind: args.kind, ID: args.id, HasKind: args.hasKind, HasID: args.hasID}
 }
 
 // entityActions are flags and not subcommands, because a kind may have any name.
 var entityActions = []entityAction{
+	{"failing", "[KIND] [ID]", "list the failing alarms and messages, with their errors", (*remoteCommand).listFailing},
+	{"retry", "KIND [ID]", "run the failing alarms and messages of the kind or the entity now", (*remoteCommand).retryFailing},
+	{"singletons", "[NAME]", "list the singletons and their nodes", (*remoteCommand).listSingletons},
 	{"show", "KIND ID", "print the saved state, version and alarm of the entity", (*remoteCommand).showEntity},
 	{"delete", "KIND ID", "stop the entity, and delete its state and alarm", (*remoteCommand).deleteEntity},
 	{"list", "KIND", "list the entities of the kind that have a saved state", (*remoteCommand).listEntities},
@@ -81,12 +91,13 @@ var entityActions = []entityAction{
 func entityCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("table", "kind", "id", "state", "node", "host")
 	a.Bucket = bucket.DefaultBucket
-	c := clusterCommand(a, "entity [KIND] [ID]", "locate, show, list or delete entities, or list their hosts and messages", entityHelp, nil)
-	c.SuggestFor = []string{"entities", "hosts"}
+	c := clusterCommand(a, "entity [KIND] [ID]", "locate, show, list or delete entities, or find and retry their failing work", entityHelp, nil)
+	c.SuggestFor = []string{"entities", "hosts", "singletons"}
 	for _, action := range entityActions {
 		c.Flags().Bool(action.flag, false, action.usage)
 	}
 	c.Flags().Bool("force", false, "with --delete, kill a long callback even if acknowledged casts are lost")
+	c.Flags().Bool("drop-messages", false, "with --delete, also delete the entity's pending messages and timers")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		action, err := selectEntityAction(c, len(args))
 		if err != nil {
@@ -97,15 +108,16 @@ func entityCommand(s *session) *cobra.Command {
 			return err
 		}
 		parsed.force, _ = c.Flags().GetBool("force")
-		switch ctx := c.Context(); {
-		case parsed.force && (action == nil || action.flag != "delete"):
+		parsed.dropsMessages, _ = c.Flags().GetBool("drop-messages")
+		switch ctx, isDelete := c.Context(), action != nil && action.flag == "delete"; {
+		case parsed.force && !isDelete:
 			return fmt.Errorf("%w: --force applies only to --delete", config.ErrUsage)
+		case parsed.dropsMessages && !isDelete:
+			return fmt.Errorf("%w: --drop-messages applies only to --delete", config.ErrUsage)
 		case action != nil:
 			return a.withClient(ctx, func() error { return action.run(a, ctx, parsed) })
-		case len(args) == 0:
-			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.AllHosts()) })
-		case len(args) == 1:
-			return a.withClient(ctx, func() error { return a.printHosts(ctx, entitykey.HostsOf(parsed.kind)) })
+		case !parsed.hasID:
+			return a.withClient(ctx, func() error { return a.printHosts(ctx, parsed) })
 		}
 		return a.run(func(ctx context.Context, _ []string) error { return a.printEntity(ctx, parsed.kind, parsed.id) })(c, args)
 	}
@@ -134,10 +146,10 @@ func parseEntityArgs(action *entityAction, args []string) (parsed entityArgs, er
 		parsed.ticket, err = parseTicket(args[0])
 		return parsed, err
 	}
-	if len(args) > 0 {
+	parsed.hasKind, parsed.hasID = len(args) > 0, len(args) > 1
+	if parsed.hasKind {
 		parsed.kind, err = parseKind(args[0])
 	}
-	parsed.hasID = len(args) > 1
 	if err == nil && parsed.hasID {
 		parsed.id, err = parseEntityID(args[1])
 	}
@@ -209,23 +221,4 @@ func (a *remoteCommand) printEntity(ctx context.Context, kind etf.Atom, id strin
 	}
 	cells[3], cells[4] = status.OneLine(string(host.Node)), termCell{host}
 	return a.print.printOne(host.Node, cells...)
-}
-
-// printHosts lists the hosts whose keys have a prefix.
-func (a *remoteCommand) printHosts(ctx context.Context, prefix etf.Term) error {
-	hosts, err := a.EntityHosts(ctx, prefix)
-	if err != nil {
-		return err
-	}
-	if len(hosts) == 0 {
-		return entityNotFound("no host is running: check the name of the kind, and that a node with its actor is connected")
-	}
-	slices.SortFunc(hosts, func(x, y remote.EntityHost) int {
-		return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Pid.Node, y.Pid.Node))
-	})
-	a.print.list, a.print.columns = true, []string{"kind", "state", "node", "host"}
-	for _, h := range hosts {
-		err = errors.Join(err, a.print.row(etf.Tuple{h.Kind, h.Pid.Node, h.State}, termCell{h.Kind}, h.State, status.OneLine(string(h.Pid.Node)), termCell{h.Pid}))
-	}
-	return errors.Join(err, a.print.flush())
 }

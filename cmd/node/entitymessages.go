@@ -14,7 +14,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -46,10 +45,8 @@ func messageCells(stored remote.StoredMessage, now time.Time) []any {
 	if ms := now.UnixMilli() - stored.At; ms >= 0 {
 		age = secondsCell(ms / 1000)
 	}
-	if stored.IsLost {
-		lastError = "damaged value"
-	} else if m, err := entitykey.ParseMessage(stored.Ticket, stored.Value); err != nil {
-		lastError = "invalid value"
+	if m, err := stored.Parse(); err != nil {
+		lastError = err.Error()
 	} else {
 		method, failures, follows = methodCell(m.Request), m.Failures, followsCell(&m)
 		if m.Failures > 0 {
@@ -61,12 +58,11 @@ func messageCells(stored remote.StoredMessage, now time.Time) []any {
 
 // methodCell returns the atom with which a request begins, or nil.
 func methodCell(encoded term.Raw) any {
-	const versionBytes = 1
-	name, _, _ := termfmt.LeadingAtom(encoded[min(len(encoded), versionBytes):])
-	if name == nil {
+	name := remote.MethodOf(encoded)
+	if name == "" {
 		return nil
 	}
-	return status.OneLine(string(name))
+	return status.OneLine(name)
 }
 
 // followsCell returns the tickets of the direct predecessors of a message, or nil.

@@ -58,12 +58,19 @@ func (a *remoteCommand) showEntity(ctx context.Context, args entityArgs) error {
 	if err != nil {
 		return err
 	}
+	failure, err := a.AlarmFailure(ctx, &e)
+	if err != nil {
+		return err
+	}
 	var node any
 	if e.State == remote.EntityRunning {
 		node = status.OneLine(string(e.Record.Owner.Pid.Node))
 	}
 	a.print.columns = slices.Concat([]string{"kind", "id", "state", "node"}, metaColumns, []string{"value"})
 	cells := slices.Concat([]any{termCell{kind}, termCell{[]byte(id)}, e.State, node}, metaCells(e.Record.Meta), []any{termCell{value}})
+	if failure.FailedAt != 0 {
+		a.print.columns, cells = append(a.print.columns, failureColumns...), append(cells, failureCells(failure)...)
+	}
 	return a.print.printOne(value, cells...)
 }
 
@@ -92,25 +99,6 @@ func (a *remoteCommand) printListedEntity(e request.Entry) error {
 		meta = metaCells(record.Meta)
 	}
 	return a.print.row([]byte(id), append([]any{termCell{[]byte(id)}}, meta...)...)
-}
-
-func (a *remoteCommand) deleteEntity(ctx context.Context, args entityArgs) error {
-	kind, id := args.kind, args.id
-	err := a.DeleteEntity(ctx, kind, id, args.force)
-	switch reason := request.ReasonOf(err); {
-	case reason == "not_found":
-		return errNoEntity
-	case reason == "indeterminate":
-		text := "the outcome is unknown: the entity may have been deleted, or may still be once its instance has stopped; check it with --show"
-		if !args.force {
-			text += "; if it waits for casts that never finish, add --force, which drops them"
-		}
-		return indeterminate(text)
-	case err != nil:
-		return err
-	}
-	a.print.columns = []string{"kind", "id", "result"}
-	return a.print.printOne(etf.Atom("ok"), termCell{kind}, termCell{[]byte(id)}, "ok")
 }
 
 func (a *remoteCommand) reindexKind(ctx context.Context, args entityArgs) error {

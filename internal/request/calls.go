@@ -191,12 +191,26 @@ func ResizeCall(size int) Call {
 	return Call{Changes: true, service: driver.ClusterName, head: tagged("resize_cluster", size)}
 }
 
-// DeleteEntityCall is {delete, Id} or {delete, Id, #{force => true}}, for the host of a kind of
-// entities.
-func DeleteEntityCall(kind etf.Atom, id string, force bool) Call {
+// DeleteEntityCall is {delete, Id}, or {delete, Id, Options} with each option as true, for the host
+// of a kind of entities.
+func DeleteEntityCall(kind etf.Atom, id string, options ...etf.Atom) Call {
 	message := etf.Tuple{etf.Atom("delete"), []byte(id)}
-	if force {
-		message = append(message, etf.Map{etf.Atom("force"): true})
+	if len(options) > 0 {
+		enabled := etf.Map{}
+		for _, option := range options {
+			enabled[option] = true
+		}
+		message = append(message, enabled)
 	}
 	return PlainCall(string(kind), message)
+}
+
+// RetryAlarmCall is {retry, Id}, for the host of a kind of entities.
+func RetryAlarmCall(kind etf.Atom, id string) Call {
+	return PlainCall(string(kind), tagged("retry", []byte(id)))
+}
+
+// RetryMessagesCall is {retry, Id, Positions}, for the host of a kind of entities.
+func RetryMessagesCall(kind etf.Atom, id string, positions []byte) Call {
+	return PlainCall(string(kind), tagged("retry", []byte(id), positions))
 }

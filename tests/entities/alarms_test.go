@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -23,6 +25,7 @@ var alarmScenarios = []scenario{
 	{"alarm: crash", alarmRepeatsAfter(alarmCrashes)},
 	{"alarm: failing init", alarmRepeatsAfter(initFails)},
 	{"alarm: ignoring init", alarmRepeatsAfter(initIgnores)},
+	{"alarm: refused save", refusedSaveOfAlarmIsExplained},
 	{"alarm: requests behind crash", requestsOutliveCrashedAlarm},
 	{"alarm: stale instance", staleInstanceDoesNotFire},
 	{"alarm: stop and fire", stopAndFire},
@@ -162,6 +165,22 @@ func alarmRepeatsAfter(failure point) func(*scene) {
 		require.GreaterOrEqual(s, firings[len(firings)-1], alarm.Wake)
 		s.awaitHints()
 	}
+}
+
+// Each note enlarges the state, until the store refuses it. That of the alarm is longer still.
+func refusedSaveOfAlarmIsExplained(s *scene) {
+	s.begin(options{actor: ledger, alarms: true}, s.a)
+	id, grow := s.id(s.a), action{StateBytes: storeLimits.Value - 150}
+	s.act(id, action{Alarm: after(time.Hour)}).returns(noted(1))
+	for notes := 2; s.act(id, grow).result() == noted(notes); {
+		notes++
+	}
+	s.do(opFire, id).result()
+	await(s, "the failure", true, func() bool { return s.record(id).Alarm.Failures > 0 })
+	hint, err := s.store.Get(apptest.Context(s), s.record(id).Alarm.Hint(id).Key(etf.Atom(s.kind)))
+	require.NoError(s, err)
+	failure, _ := entitykey.ParseHintValue(hint.Raw)
+	require.Regexp(s, "too.large", failure.Error)
 }
 
 func requestsOutliveCrashedAlarm(s *scene) {

@@ -62,6 +62,8 @@ type post struct {
 	At int64 `etf:"at"`
 	// Follows makes the message follow all that its sender has posted so far.
 	Follows bool `etf:"follows"`
+	// Repeats makes the receiver post the message again, without an end.
+	Repeats bool `etf:"repeats"`
 	// Copies is the number of additional messages, and Bytes the padding of each.
 	Copies int `etf:"copies"`
 	Bytes  int `etf:"bytes"`
@@ -147,6 +149,9 @@ func (p post) send(ctx *entity.Context, earlier []entity.Ticket) entity.Ticket {
 	}
 	if p.Follows {
 		options = append(options, entity.After(slices.Clone(earlier)...))
+	}
+	if p.Repeats {
+		p.Action.Posts = []post{p}
 	}
 	p.Action.Padding = make([]byte, p.Bytes)
 	return actOf(string(p.Kind)).Post(ctx, p.ID, p.Action, options...)

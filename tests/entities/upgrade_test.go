@@ -111,10 +111,13 @@ func startUpgrade(t *testing.T, r release.Release) *upgrade {
 // lacksIndex reports whether the old hosts have no index, and so no alarms.
 func (u *upgrade) lacksIndex() bool { return u.release.Version == release.V04 }
 
-func (u *upgrade) config(name string) memberConfig {
+func (u *upgrade) config(name string) memberConfig { return memberAmongThree(u.network, name) }
+
+// memberAmongThree describes a node that connects to the first three of a network.
+func memberAmongThree(network beam.Network, name string) memberConfig {
 	peers := []string{cluster.Name(1), cluster.Name(2), cluster.Name(3)}
 	peers = slices.DeleteFunc(peers, func(peer string) bool { return peer == name })
-	return memberConfig{Name: name, Cookie: u.network.Cookie, EPMD: u.network.EPMDPort, Peers: peers}
+	return memberConfig{Name: name, Cookie: network.Cookie, EPMD: network.EPMDPort, Peers: peers}
 }
 
 func (u *upgrade) startErlang(source, name string) *erlangDriver {

@@ -62,6 +62,7 @@ func TestReleasedBackupHasReceiptsAndMessages(t *testing.T) {
 // keepReceiptsAndMessages replaces the ledgers on a and then on b, during keyed calls to both.
 // While a is new and b is old, messages and their followers go in both directions.
 func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
+	u.requireFailuresOfOldHosts()
 	u.begin(ledgers, u.a, u.b)
 	onA, onB := u.leaveWork(u.a, u.b), u.leaveWork(u.b, u.a)
 	loads := make(map[string]pending)

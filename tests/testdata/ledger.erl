@@ -46,6 +46,8 @@ act(#{note := Note, posts := Posts, alarm := Alarm, state_bytes := Bytes} = Acti
             end
     end.
 
+build(#{repeats := true, action := Action} = Post, Tickets) ->
+    build(Post#{repeats := false, action := Action#{posts := [Post]}}, Tickets);
 build(#{kind := Kind, id := Id, action := Action, at := At, follows := Follows, bytes := Bytes}, Tickets) ->
     Options = [{at, At} || At > 0] ++ [{follows, Tickets} || Follows],
     {Ticket, Message} = paxos_kv_entity:message(Kind, Id, {act, Action#{padding := <<0:Bytes/unit:8>>}}, Options),

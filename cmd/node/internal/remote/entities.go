@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
@@ -40,6 +43,15 @@ type Entity struct {
 func (c *Cluster) ReadEntity(ctx context.Context, kind etf.Atom, id string) (Entity, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	e, err := c.readRecord(ctx, kind, id)
+	if err == nil && e.State != EntityAbsent {
+		e.State, err = c.stateOf(ctx, kind, e.Record)
+	}
+	return e, err
+}
+
+// readRecord is ReadEntity without the key of the owner, so the only State is EntityAbsent.
+func (c *Cluster) readRecord(ctx context.Context, kind etf.Atom, id string) (Entity, error) {
 	key := entitykey.RecordKey(kind, id)
 	stored, err := c.Get(ctx, request.GetCall(key), request.OptRev)
 	if request.ReasonOf(err) == "not_found" {
@@ -51,8 +63,7 @@ func (c *Cluster) ReadEntity(ctx context.Context, kind etf.Atom, id string) (Ent
 	if err != nil {
 		return Entity{}, fmt.Errorf("%s: %w", status.OneLine(term.FormatStrict(key)), err)
 	}
-	state, err := c.stateOf(ctx, kind, record)
-	return Entity{Kind: kind, ID: id, State: state, Record: record, rev: stored.Rev}, err
+	return Entity{Kind: kind, ID: id, Record: record, rev: stored.Rev}, nil
 }
 
 func (c *Cluster) stateOf(ctx context.Context, kind etf.Atom, record entitykey.Record) (EntityState, error) {
@@ -114,6 +125,56 @@ func (c *Cluster) EntityHosts(ctx context.Context, prefix etf.Term) (hosts []Ent
 		return nil
 	}, request.OptPrefix(prefix))
 	return hosts, err
+}
+
+// servingHosts returns the hosts of a kind that accept requests.
+func (c *Cluster) servingHosts(ctx context.Context, kind etf.Atom) ([]EntityHost, error) {
+	hosts, err := c.EntityHosts(ctx, entitykey.HostsOf(kind))
+	if err != nil {
+		return nil, errors.New("the hosts cannot be listed; run \"" + progname.Name + " doctor\"")
+	}
+	hosts = slices.DeleteFunc(hosts, func(h EntityHost) bool { return h.State != entitykey.Serving })
+	if slices.ContainsFunc(hosts, func(h EntityHost) bool { return !c.Reaches(string(h.Pid.Node)) }) {
+		_, _ = c.Neighbors(ctx) // it learns the addresses of Go hosts without EPMD
+	}
+	return hosts, nil
+}
+
+// reachHost connects to the node of a host.
+func (c *Cluster) reachHost(ctx context.Context, node string) error {
+	if err := c.Reach(ctx, node, 1); err != nil {
+		return fmt.Errorf("cannot connect to %s (%w); if EPMD does not list it, run the command in the shell of a node", node, err)
+	}
+	return nil
+}
+
+// Singleton is the lock of a singleton.
+type Singleton struct {
+	Name any
+	// Keeper is the process that runs its instance.
+	Keeper etf.Pid
+}
+
+// Singletons returns the singletons that run on some node. c.Timeout applies to each page of the
+// listing.
+func (c *Cluster) Singletons(ctx context.Context) (singletons []Singleton, _ error) {
+	prefix, err := NewPrefix(etf.Tuple{coord.SingletonModule})
+	if err != nil {
+		return nil, err
+	}
+	err = c.ListPrefix(ctx, prefix, true, func(page []request.Entry) error {
+		for _, e := range page {
+			key, value := request.Elements(e.Key), e.Value
+			if pair, _ := value.(etf.Tuple); len(pair) == 2 { // a bare pid is the instance itself
+				value = pair[0]
+			}
+			if keeper, isPid := value.(etf.Pid); isPid && len(key) == 2 {
+				singletons = append(singletons, Singleton{key[1], keeper})
+			}
+		}
+		return nil
+	})
+	return singletons, err
 }
 
 // encoded returns the canonical encoding of a term from a reply, or nil if it has none.

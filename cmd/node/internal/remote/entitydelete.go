@@ -9,27 +9,71 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/progname"
 	"github.com/paxoskv/paxoskv/internal/request"
 )
 
+// DeleteOption is an option of the request delete.
+type DeleteOption = etf.Atom
+
+const (
+	// Force lets the host kill an instance that has acknowledged casts.
+	Force DeleteOption = "force"
+	// withMessages makes the host delete the entity's messages while no instance runs.
+	withMessages DeleteOption = "messages"
+
+	// maxDeleteRounds limits the deletes of an entity that keeps getting messages.
+	maxDeleteRounds = 10
+)
+
+// DeleteEntityAndMessages is DeleteEntity that also drops the entity's messages, and returns how
+// many were pending at first. Its reason is not_found only if there were none either.
+//
+// It drops those that remain after the delete itself: if the kind has no host or one of release
+// 0.6, or if they have just arrived. They may have started the entity, so it then deletes it again.
+func (c *Cluster) DeleteEntityAndMessages(ctx context.Context, kind etf.Atom, id string, options ...DeleteOption) (int, error) {
+	pending, err := c.TicketsTo(ctx, kind, id)
+	if err != nil {
+		return 0, err
+	}
+	options = append(slices.Clip(options), withMessages)
+	for round := range maxDeleteRounds {
+		err := c.DeleteEntity(ctx, kind, id, options...)
+		if isAbsent := request.ReasonOf(err) == "not_found"; err != nil && (!isAbsent || round == 0 && len(pending) == 0) {
+			return 0, err
+		}
+		found, err := c.dropMessagesTo(ctx, kind, id)
+		if err != nil {
+			return 0, fmt.Errorf("the entity is deleted, but messages may remain; repeat the command: %w", err)
+		}
+		// A message that was about to run may have started the entity. So may callers, at any time.
+		if found == 0 && (round > 0 || c.isAbsent(ctx, kind, id)) {
+			return len(pending), nil
+		}
+	}
+	return 0, fmt.Errorf("the entity was deleted %d times, but still gets messages; stop their senders, or upgrade its hosts", maxDeleteRounds)
+}
+
+func (c *Cluster) isAbsent(ctx context.Context, kind etf.Atom, id string) bool {
+	e, err := c.ReadEntity(ctx, kind, id)
+	return err == nil && e.State == EntityAbsent
+}
+
 // DeleteEntity stops an entity, and deletes its state and its alarm. Its reason is not_found if the
-// entity has no record. c.Timeout applies to each step. With force, the host may kill an instance
-// that has acknowledged casts.
+// entity has no record. c.Timeout applies to each step.
 //
 // Only a host can stop an instance. If none accepts the request, DeleteEntity deletes the record
 // itself, unless that has a live owner.
-func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, force bool) error {
+func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, options ...DeleteOption) error {
 	for {
 		e, err := c.ReadEntity(ctx, kind, id)
 		if request.IsDamaged(err) {
-			return c.deleteLostEntity(ctx, kind, id, force)
+			return c.deleteLostEntity(ctx, kind, id, options)
 		} else if err != nil {
 			return err
 		} else if e.State == EntityAbsent {
 			return request.Failed("not_found")
 		}
-		err = c.deleteThroughHost(ctx, e, force)
+		err = c.deleteThroughHost(ctx, e, options)
 		if err == nil || isUnknown(err) {
 			return err
 		} else if e.State == EntityRunning {
@@ -44,8 +88,8 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, fo
 
 // deleteLostEntity is DeleteEntity for a record whose value is lost, so that its owner is unknown.
 // An instance that no host has stopped cannot save any more.
-func (c *Cluster) deleteLostEntity(ctx context.Context, kind etf.Atom, id string, force bool) error {
-	if err := c.deleteThroughHost(ctx, Entity{Kind: kind, ID: id}, force); err == nil || isUnknown(err) {
+func (c *Cluster) deleteLostEntity(ctx context.Context, kind etf.Atom, id string, options []DeleteOption) error {
+	if err := c.deleteThroughHost(ctx, Entity{Kind: kind, ID: id}, options); err == nil || isUnknown(err) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
@@ -55,23 +99,19 @@ func (c *Cluster) deleteLostEntity(ctx context.Context, kind etf.Atom, id string
 }
 
 // deleteThroughHost tries the serving hosts until one deletes the entity, or may have. Any host
-// routes the request to the owner. A forced one goes to the owner first, because an older host
-// would route it without the option.
-func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity, force bool) error {
-	hosts, err := c.EntityHosts(ctx, entitykey.HostsOf(e.Kind))
+// routes the request to the owner. One with options goes to the owner first, because an older host
+// would route it without them.
+func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity, options []DeleteOption) error {
+	hosts, err := c.servingHosts(ctx, e.Kind)
 	if err != nil {
-		return errors.New("the hosts cannot be listed; run \"" + progname.Name + " doctor\"")
+		return err
 	}
-	hosts = slices.DeleteFunc(hosts, func(h EntityHost) bool { return h.State != entitykey.Serving })
-	if slices.ContainsFunc(hosts, func(h EntityHost) bool { return !c.Reaches(string(h.Pid.Node)) }) {
-		_, _ = c.Neighbors(ctx) // it learns the addresses of Go hosts without EPMD
-	}
-	if owner := slices.IndexFunc(hosts, func(h EntityHost) bool { return h.Pid == e.Record.Owner.Pid }); force && owner > 0 {
+	if owner := slices.IndexFunc(hosts, func(h EntityHost) bool { return h.Pid == e.Record.Owner.Pid }); len(options) > 0 && owner > 0 {
 		hosts[0], hosts[owner] = hosts[owner], hosts[0]
 	}
 	err = errors.New("all hosts are draining; repeat the command")
 	for _, host := range hosts {
-		err = c.sendDelete(ctx, string(host.Pid.Node), e, force)
+		err = c.sendDelete(ctx, string(host.Pid.Node), e, options)
 		if err == nil || isUnknown(err) {
 			break
 		}
@@ -80,16 +120,16 @@ func (c *Cluster) deleteThroughHost(ctx context.Context, e Entity, force bool) e
 }
 
 // sendDelete sends the request to the host on a node.
-func (c *Cluster) sendDelete(ctx context.Context, node string, e Entity, force bool) error {
+func (c *Cluster) sendDelete(ctx context.Context, node string, e Entity, options []DeleteOption) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	if err := c.Reach(ctx, node, 1); err != nil {
-		return fmt.Errorf("cannot connect to %s (%w); if EPMD does not list it, run the command in the shell of a node", node, err)
+	if err := c.reachHost(ctx, node); err != nil {
+		return err
 	}
-	_, err := c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID, force))
-	if force && request.ReasonOf(err) == "bad_request" {
-		// Release 0.6 forces every delete, and release 0.5 none. Neither knows the option.
-		_, err = c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID, false))
+	_, err := c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID, options...))
+	if len(options) > 0 && request.ReasonOf(err) == "bad_request" {
+		// Release 0.6 forces every delete, and release 0.5 none. Neither knows the options.
+		_, err = c.Ask(ctx, node, request.DeleteEntityCall(e.Kind, e.ID))
 	}
 	if err == nil {
 		return nil

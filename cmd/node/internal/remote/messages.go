@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -19,10 +20,26 @@ type StoredMessage struct {
 	IsLost bool
 }
 
+// Parse returns the message, or an error that describes its value in a few words.
+func (m StoredMessage) Parse() (entitykey.Message, error) {
+	if m.IsLost {
+		return entitykey.Message{}, errors.New("damaged value")
+	}
+	parsed, err := entitykey.ParseMessage(m.Ticket, m.Value)
+	if err != nil {
+		return parsed, errors.New("invalid value")
+	}
+	return parsed, nil
+}
+
 // ListMessages passes the pending messages to a kind to yield, page by page and in the order of
 // their times. Those with lost values come last. c.Timeout applies to each page.
 func (c *Cluster) ListMessages(ctx context.Context, kind etf.Atom, yield func([]StoredMessage) error) error {
-	err := c.listMessages(ctx, kind, true, yield)
+	return c.listMessagesWithValues(ctx, entitykey.MessagesOf(kind), yield)
+}
+
+func (c *Cluster) listMessagesWithValues(ctx context.Context, start etf.Term, yield func([]StoredMessage) error) error {
+	err := c.listMessages(ctx, start, true, yield)
 	listed, hasLost := errors.AsType[*LostKeysError](err)
 	if !hasLost {
 		return err
@@ -38,7 +55,7 @@ func (c *Cluster) ListMessages(ctx context.Context, kind etf.Atom, yield func([]
 
 // ListMessagesTo is ListMessages for one receiver. It reads only the keys of the other messages.
 func (c *Cluster) ListMessagesTo(ctx context.Context, kind etf.Atom, id string, yield func([]StoredMessage) error) error {
-	return c.listMessages(ctx, kind, false, func(page []StoredMessage) error {
+	return c.listMessages(ctx, entitykey.MessagesOf(kind), false, func(page []StoredMessage) error {
 		var selected []StoredMessage
 		for _, m := range page {
 			if m.ID != id {
@@ -61,8 +78,37 @@ func (c *Cluster) ListMessagesTo(ctx context.Context, kind etf.Atom, id string, 
 	})
 }
 
-func (c *Cluster) listMessages(ctx context.Context, kind etf.Atom, withValues bool, yield func([]StoredMessage) error) error {
-	prefix, err := NewPrefix(entitykey.MessagesOf(kind))
+// TicketsTo returns the pending messages to an entity, the earliest first. It reads only keys.
+func (c *Cluster) TicketsTo(ctx context.Context, kind etf.Atom, id string) (tickets []entitykey.Ticket, _ error) {
+	err := c.listMessages(ctx, entitykey.MessagesOf(kind), false, func(page []StoredMessage) error {
+		for _, m := range page {
+			if m.ID == id {
+				tickets = append(tickets, m.Ticket)
+			}
+		}
+		return nil
+	})
+	return tickets, err
+}
+
+// dropMessagesTo drops the messages to an entity, and returns how many it has found. It begins with
+// the latest, because the follower of a dropped message would run.
+func (c *Cluster) dropMessagesTo(ctx context.Context, kind etf.Atom, id string) (found int, _ error) {
+	tickets, err := c.TicketsTo(ctx, kind, id)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range slices.Backward(tickets) {
+		if err := c.DropMessage(ctx, t); err != nil && request.ReasonOf(err) != "not_found" {
+			return 0, err
+		}
+	}
+	return len(tickets), nil
+}
+
+// listMessages lists the messages whose keys begin with a term.
+func (c *Cluster) listMessages(ctx context.Context, start etf.Term, withValues bool, yield func([]StoredMessage) error) error {
+	prefix, err := NewPrefix(start)
 	if err != nil {
 		return err
 	}

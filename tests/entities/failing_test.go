@@ -1,0 +1,260 @@
+package entities
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/beam"
+	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/spawn"
+)
+
+// manyFailures gives an alarm or a message a backoff of at least 30 s after its next failure, so
+// that only a retry runs it during a scenario.
+const manyFailures = 20
+
+// operator is a scene with the command.
+type operator struct {
+	*scene
+	command cluster.Command
+}
+
+func newOperator(s *scene, network beam.Network) operator {
+	return operator{s, cluster.Command{Cookie: network.Cookie, Mapper: network.EPMDPort}}
+}
+
+// row has the fields that "paxoskv entity" prints as JSON.
+type row struct {
+	ID                                string `json:"id_json"`
+	Type, Ticket, Result, Error, Node string
+	Failures                          uint64
+	FailedOn                          string    `json:"failed_on"`
+	FailedAt                          time.Time `json:"failed_at"`
+	NextAttempt                       time.Time `json:"next_attempt"`
+	DroppedMessages                   int       `json:"dropped_messages"`
+}
+
+// entity runs the command for the scene's kind.
+func (o operator) entity(wantStatus int, args ...string) (out, errs string) {
+	o.Helper()
+	args = append([]string{"entity", o.kind, "--at", o.caller.name(), "--timeout", "30s"}, args...)
+	out, errs, status := o.command.Run(o.T, args...)
+	require.Equal(o, wantStatus, status, "%v: %s%s", args, out, errs)
+	return out, errs
+}
+
+func (o operator) rows(wantStatus int, args ...string) (rows []row) {
+	o.Helper()
+	out, _ := o.entity(wantStatus, append(args, "-o", "json")...)
+	for line := range strings.Lines(out) {
+		rows = append(rows, row{})
+		require.NoError(o, json.Unmarshal([]byte(line), &rows[len(rows)-1]))
+	}
+	return rows
+}
+
+func (o operator) onlyRow(wantStatus int, args ...string) row {
+	o.Helper()
+	rows := o.rows(wantStatus, args...)
+	require.Len(o, rows, 1)
+	return rows[0]
+}
+
+// requireFailure checks a row of --failing or --show after the first failure on d.
+func (o operator) requireFailure(r row, d driver, cause string) {
+	o.Helper()
+	require.Contains(o, r.Error, cause)
+	require.Equal(o, d.name(), r.FailedOn)
+	require.Greater(o, r.Failures, uint64(manyFailures))
+	require.WithinDuration(o, time.Now(), r.FailedAt, time.Hour)
+	require.WithinRange(o, r.NextAttempt, r.FailedAt.Add(29*time.Second), r.FailedAt.Add(61*time.Second))
+}
+
+// failAlarm gives a counter an alarm, and returns when that has failed once more than manyFailures.
+func (s *scene) failAlarm(id string) {
+	s.Helper()
+	s.restore(map[string]string{id: fmt.Sprintf("{idle,0,#{alarm => {1,1,1},failures => %d}}", manyFailures)})
+	await(s, "a further failure", true, func() bool { return s.record(id).Alarm.Failures > manyFailures })
+}
+
+// failMessage is failAlarm for a message to a ledger, whose note is "first".
+func (s *scene) failMessage(d driver, id string) entitykey.Ticket {
+	s.Helper()
+	d.set(handlerFails, label(id, "first"), true)
+	ticket := s.newTicket(id, after(0))
+	m := entitykey.Message{Ticket: ticket, Failures: manyFailures, RetryAt: 1}
+	m.SetOrigin(1, "earlier@host")
+	s.putMessage(m, action{Note: "first"})
+	s.awaitFailures(ticket, manyFailures+1)
+	return ticket
+}
+
+func TestCommandExplainsAndEndsStuckWork(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	network := erlclient.Network(cluster.New(t, cluster.Setup{EPMD: true}))
+	var nodes []*goDriver
+	for i := range members {
+		nodes = append(nodes, startMember(t, memberAmongThree(network, cluster.Name(i+1)), new(spawn.Logs)))
+	}
+	for _, g := range nodes {
+		awaitMembers(g)
+	}
+	for _, name := range []string{"Go", "Erlang"} {
+		t.Run(name, func(t *testing.T) {
+			var host driver = nodes[1]
+			if name == "Erlang" {
+				beam.Need(t, beam.Erlang)
+				host = startErlang(t, otp25, erlclient.Source, "host", network, cluster.Name(1))
+			}
+			var scenarios []scenario
+			for title, run := range map[string]func(operator){
+				"alarm error":   retriedAlarm(alarmFails, "no_database"),
+				"alarm crash":   retriedAlarm(alarmCrashes, "crashed"),
+				"alarm start":   retriedAlarm(initFails, "failed to start: "),
+				"alarm not due": retryFiresNoEarlyAlarm,
+				"message":       retriedMessage,
+				"delete":        deleteWithMessages,
+				"singleton":     listedSingleton,
+			} {
+				scenarios = append(scenarios, scenario{name + " " + title, func(s *scene) { run(newOperator(s, network)) }})
+			}
+			playTogether(t, scene{store: nodes[0].store(), caller: nodes[0], a: host, b: nodes[2]}, scenarios)
+		})
+	}
+}
+
+func retriedAlarm(failure point, cause string) func(operator) {
+	return func(o operator) {
+		o.begin(options{alarms: true}, o.a)
+		id, healthy := o.id(o.a), o.id(o.a)
+		o.setAlarm(healthy, after(time.Hour))
+		o.a.set(failure, id, true)
+		o.failAlarm(id)
+		o.entity(0, "--reindex")
+		o.awaitIndex(entitykey.Complete)
+		o.requireFailure(o.onlyRow(0, id, "--show"), o.a, cause)
+		o.requireFailure(o.onlyRow(0, "--failing"), o.a, cause)
+
+		again := o.onlyRow(1, "--retry")
+		require.Equal(o, "failed", again.Result)
+		require.Contains(o, again.Error, cause)
+
+		o.a.set(failure, id, false)
+		await(o.scene, "the end of the backoff of starts", "{ok,0}", func() string { return o.call(id, "get").result() })
+		require.Equal(o, row{ID: id, Type: "alarm", Result: "ok"}, o.onlyRow(0, id, "--retry"))
+		o.requireSavedCount(id, 1)
+		require.Empty(o, o.rows(0, "--failing"))
+		require.Empty(o, o.a.firings(healthy))
+	}
+}
+
+// The alarm may have been set anew since the command has found it failing.
+func retryFiresNoEarlyAlarm(o operator) {
+	o.begin(options{alarms: true}, o.a)
+	id := o.id(o.a)
+	retry := func() string {
+		return o.send(o.caller, o.request(opPlainCall, o.a.name(), fmt.Sprintf("{retry,<<%q>>}", id))).result()
+	}
+	for _, change := range []string{"get", "{alarm,cancel}"} {
+		o.setAlarmThen(id, after(time.Hour), change).result()
+		require.Equal(o, "{ok,no_alarm}", retry())
+	}
+	require.Empty(o, o.a.firings(id))
+}
+
+func retriedMessage(o operator) {
+	o.begin(ledgers, o.a)
+	id := o.id(o.a)
+	first := o.failMessage(o.a, id)
+	follower, timer := first, o.newTicket(id, after(time.Hour))
+	follower.Count++
+	o.putMessage(entitykey.Message{Ticket: follower}, action{Note: "second"})
+	o.putMessage(entitykey.Message{Ticket: timer, IsTimer: true}, action{Note: "timer"})
+	failing := o.onlyRow(0, id, "--failing")
+	o.requireFailure(failing, o.a, "no_database")
+	require.Equal(o, first.String(), failing.Ticket)
+
+	again := o.onlyRow(1, "--retry")
+	require.Equal(o, "failed", again.Result)
+	require.Contains(o, again.Error, "no_database")
+	o.requireNotes(id, "")
+
+	o.a.set(handlerFails, label(id, "first"), false)
+	require.Equal(o, "ok", o.onlyRow(0, "--retry").Result)
+	o.awaitMessages(timer)
+	o.requireNotes(id, "first second")
+}
+
+// Each message posts the next one at once, so no command could drop them one by one.
+func deleteWithMessages(o operator) {
+	o.begin(ledgers, o.a)
+	id, other := o.id(o.a), o.id(o.a)
+	o.post(other, o.to(other, "timer").at(after(time.Hour)))
+	kept := o.tickets(other)
+	out, errs := o.entity(0, other, "--delete", "-o", "term")
+	require.Equal(o, "ok\n", out)
+	require.Contains(o, errs, "--drop-messages")
+
+	tick := o.to(id, "tick")
+	tick.Repeats = true
+	o.post(id, o.to(id, "timer").at(after(time.Hour)), tick)
+	o.awaitPasses(o.a, held, label(id, "tick"), 3)
+	require.NotZero(o, o.onlyRow(0, id, "--delete", "--drop-messages").DroppedMessages)
+	o.awaitMessagePoll(o.a, after(0))
+	o.awaitMessages(kept...)
+	o.requireNoRecord(id)
+
+	require.Equal(o, 1, o.onlyRow(0, other, "--delete", "--drop-messages").DroppedMessages)
+	o.awaitMessages()
+}
+
+func listedSingleton(o operator) {
+	o.elect(o.a, o.b)
+	require.Equal(o, o.a.name(), o.onlyRow(0, "--singletons").Node)
+	table, _ := o.entity(3)
+	require.Regexp(o, o.kind+`'? +singleton +`+o.a.name(), table)
+	require.Empty(o, o.rows(3), "scripts take each line for a host")
+}
+
+// requireFailuresOfOldHosts runs while all hosts have a release that neither stores the origin of a
+// failure nor retries. They must ignore what a later host has stored.
+func (u *upgrade) requireFailuresOfOldHosts() {
+	o := newOperator(u.otherKind("failing"), u.network)
+	defer o.end()
+	withAlarms := ledgers
+	withAlarms.alarms = true
+	o.begin(withAlarms, o.a)
+
+	sleeper := o.id(o.a)
+	o.act(sleeper, action{Note: "set", Alarm: after(time.Hour)}).returns(noted(1))
+	o.do(opStop, sleeper).returns("ok")
+	record := o.record(sleeper)
+	record.Alarm = entitykey.Alarm{At: 1, Wake: 1, Token: 1, Failures: 1}
+	err := o.store.Txn().Set(o.recordKey(sleeper), record.Value(entitykey.Idle)).
+		Set(record.Alarm.Hint(sleeper).Key(etf.Atom(o.kind)), entitykey.Failure{Failures: 1, Error: "down"}.HintValue()).Commit(apptest.Context(o))
+	require.NoError(o, err)
+	o.awaitNotes(sleeper, "set alarm")
+
+	id := o.id(o.a)
+	ticket := o.failMessage(o.a, id)
+	failing := o.onlyRow(0, id, "--failing")
+	require.Contains(o, failing.Error, "no_database")
+	require.Empty(o, failing.FailedOn, "the stored origin is that of an earlier failure")
+	retried := o.onlyRow(1, id, "--retry")
+	require.Equal(o, "not_run", retried.Result)
+	require.Contains(o, retried.Error, "upgrade")
+
+	require.Equal(o, 1, o.onlyRow(0, ticket.ID, "--delete", "--drop-messages").DroppedMessages)
+	o.awaitMessages()
+}
