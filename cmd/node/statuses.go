@@ -38,7 +38,7 @@ var statusesHelp = map[string]string{
 	"get":  noValueHelp + noQuorumHelp + damagedHelp,
 	"pid":  noTieHelp + damagedHelp,
 	"node": noTieHelp + damagedHelp,
-	"entity": "\n  3  not found: the entity is not running, or there is no host; with --show, --delete, --reindex or --drop, nothing is stored" +
+	"entity": "\n  3  not found: the entity is not running, or there is no host or singleton; with --show, --delete, --reindex or --drop, nothing is stored" +
 		noQuorumHelp + "\n  5  indeterminate: --delete, --reindex or --drop may have taken effect, or may still" + damagedHelp,
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be

@@ -9,8 +9,8 @@
 
 %% @doc Writes the outcome of the last instance's alarm, and performs an action of the lifecycle.
 -spec run(claim | inspect | {release, idle | wanted} | delete | delete_with_messages,
-          paxos_kv_entity_record:tenure(), Id :: binary(), paxos_kv_entity_record:claim() | unclaimed,
-          paxos_kv_entity_alarm:unwritten()) ->
+          paxos_kv_entity_record:tenure(), Id :: binary(),
+          paxos_kv_entity_record:claim() | unclaimed, paxos_kv_entity_alarm:unwritten()) ->
     {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | released | {error, term()}.
 run(Action, Tenure, Id, Record, Unwritten) ->
     Run = fun() -> perform(Action, Tenure, Id, paxos_kv_entity_alarm:write(Unwritten, Record)) end,

@@ -69,10 +69,12 @@ func (c *Cluster) Retry(ctx context.Context, s Scope, yield func(Retried) error)
 		return err
 	}
 	r := retrier{Cluster: c}
-	if r.hosts, err = c.servingHosts(ctx, s.Kind); err != nil {
+	r.hosts, err = c.servingHosts(ctx, s.Kind)
+	if err != nil {
 		return err
 	}
-	if r.now, err = c.quorumClock(ctx); err != nil {
+	r.now, err = c.quorumClock(ctx)
+	if err != nil {
 		return err
 	}
 
