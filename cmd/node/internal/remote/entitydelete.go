@@ -43,7 +43,7 @@ func (c *Cluster) DeleteEntityAndMessages(ctx context.Context, kind etf.Atom, id
 		}
 		found, err := c.dropMessagesTo(ctx, kind, id)
 		if err != nil {
-			return 0, &StepError{Step: "the entity is deleted, but dropping its messages has failed", Err: err}
+			return 0, StepFailed("the entity is deleted, but dropping its messages has failed", err)
 		}
 		// A message that was about to run may have started the entity. So may callers, at any time.
 		if found == 0 && (round > 0 || c.isAbsent(ctx, kind, id)) {
