@@ -94,10 +94,13 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 	var reply term.Raw
 	hasBegun := false
 	r := in.run(scope, func(c *Context) error {
-		bound, err := h.bind(argument)
+		bound, unknown, err := h.bind(argument)
 		if err != nil {
 			in.env.Logger().Warn("request does not fit the type of its handler", "request", name, "err", err)
 			return ErrBadRequest
+		}
+		if len(unknown) > 0 {
+			in.env.UnknownKeys().Report(in.env.Logger, in.of.Name, name, unknown)
 		}
 		hasBegun = true
 		call := func() error {

@@ -48,6 +48,10 @@ func DecodeInto(b []byte, v any) error {
 	if isElixir {
 		v = wrapped.Value
 	}
+	survey, _ := v.(*termfmt.Surveyed)
+	if survey != nil {
+		v, isElixir = survey.Value, true
+	}
 	to := reflect.ValueOf(v)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		return fmt.Errorf("%w: DecodeInto takes a pointer, got %T", ErrMisfit, v)
@@ -63,7 +67,7 @@ func DecodeInto(b []byte, v any) error {
 	}
 	c := converters.Get().(*converter)
 	defer c.release()
-	c.b, c.elixir = b[1:], isElixir
+	c.b, c.elixir, c.survey = b[1:], isElixir, survey
 	c.add(0, 1)
 	return c.into(to.Elem(), planOf(to.Type().Elem()), wholeTerm)
 }
@@ -72,6 +76,8 @@ func DecodeInto(b []byte, v any) error {
 type converter struct {
 	outline
 	elixir bool // Follow the rules of termfmt.Elixir.
+	// survey records the unknown keys, unless it is nil.
+	survey *termfmt.Surveyed
 }
 
 var converters = sync.Pool{New: func() any { return new(converter) }}
@@ -81,7 +87,7 @@ const maxPooledParts = 16 << 10
 
 func (c *converter) release() {
 	if len(c.parts) <= maxPooledParts {
-		c.b, c.parts = nil, c.parts[:0]
+		c.b, c.parts, c.survey = nil, c.parts[:0], nil
 		converters.Put(c)
 	}
 }

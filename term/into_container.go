@@ -140,6 +140,8 @@ func (c *converter) intoStruct(v reflect.Value, p *plan, t part) error {
 		value := c.next(key)
 		if slot, ok := c.slotOf(p, key, i); ok {
 			values[slot] = value
+		} else if c.survey != nil {
+			c.noteUnknownKey(p, key)
 		}
 		key = c.next(value)
 	}

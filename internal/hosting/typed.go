@@ -6,6 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/statemerge"
 	"github.com/paxoskv/paxoskv/term"
@@ -112,6 +113,11 @@ func (t *typedInstance) logFailedCall(a *attempt, err error) {
 	if !t.isFenced() && t.host.mayLog(message+a.method, failedCallLogInterval) {
 		t.Logger().Warn(message, "request", a.method, "err", err)
 	}
+}
+
+// UnknownKeys returns the log of the node, which outlasts a restart of the host.
+func (t *typedInstance) UnknownKeys() *handlerenv.UnknownKeyLog {
+	return bucket.Shared[handlerenv.UnknownKeyLog](t.host.store)
 }
 
 // QuorumTime is the time of the messages that a handler posts. Polls would not find one that the
