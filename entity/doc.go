@@ -87,7 +87,7 @@
 //
 // After paxoskv.ErrIndeterminate, one instance may have handled the request, and after
 // term.ErrMisfit one has. After any other error none has, so it is safe to repeat the request:
-// [ErrUnavailable], [ErrStartFailed], [ErrIgnore], paxoskv.ErrBusy, paxoskv.ErrTooLarge,
-// paxoskv.ErrBadTerm, and paxoskv.ErrClosed if this node runs no host of the kind. See
-// docs/guides/retries.md#after-an-indeterminate-change.
+// [ErrUnavailable], [ErrStartFailed], [ErrIgnore], [ErrKeyReused], paxoskv.ErrBusy,
+// paxoskv.ErrTooLarge, paxoskv.ErrBadTerm, and paxoskv.ErrClosed if this node runs no host of the
+// kind. See docs/guides/retries.md#after-an-indeterminate-change.
 package entity

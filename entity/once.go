@@ -17,13 +17,14 @@ var (
 	ErrExpired = hosting.ErrExpired
 	// ErrNotRepeatable: the entity's host lacks Type.Repeatable. The call was not delivered.
 	ErrNotRepeatable = hosting.ErrNotRepeatable
-	// ErrKeyReused: the key has the receipt of another request. The call was not delivered.
+	// ErrKeyReused: the key has the receipt of another request; see Key.Compare. The call was not
+	// delivered.
 	ErrKeyReused = hosting.ErrKeyReused
 )
 
 // Key identifies a call among those of one entity. It needs an ID, and Until or Retention.
 type Key struct {
-	// ID has at most 256 bytes. The requests of calls with the same ID are not compared.
+	// ID has at most 256 bytes.
 	ID string
 	// Until is the last time at which the call may begin, on the clocks of a quorum. A later one
 	// gets the saved reply or [ErrExpired], and never a second effect. Repeat a key with the same
@@ -33,6 +34,10 @@ type Key struct {
 	// is kept for at least this long, and at most 366 days, after the call or its Until. Without
 	// Until, a call that comes later counts as new.
 	Retention time.Duration
+	// Compare refuses the call with [ErrKeyReused] if the ID has the receipt of another Method or
+	// another request. Both calls need Compare; otherwise the later one gets the saved reply. The
+	// requests are compared as terms, so a repetition must not differ in a timestamp or a field.
+	Compare bool
 }
 
 // Once sends a keyed call to an entity of a Type with Repeatable. It generates a key, and repeats
@@ -45,7 +50,7 @@ type Key struct {
 // The error is paxoskv.ErrIndeterminate if an attempt may have taken effect, and no later one has
 // got a reply. Only [Method.OnceAs] can then be repeated safely.
 func (m Method[Q, R]) Once(ctx context.Context, on Local, id string, request Q) (R, error) {
-	return m(ctx, keying{on, hosting.NewCallKey()}, id, request)
+	return m(ctx, keying{Local: on, key: hosting.NewCallKey()}, id, request)
 }
 
 // OnceAs is [Method.Once] with the caller's key. Any node can repeat the call with that key, and
@@ -56,13 +61,22 @@ func (m Method[Q, R]) OnceAs(ctx context.Context, on Local, id string, request Q
 	if err != nil {
 		return reply, err
 	}
-	return m(ctx, keying{on, callKey}, id, request)
+	return m(ctx, keying{Local: on, key: callKey, compares: key.Compare}, id, request)
 }
 
 // keying makes a Method send a keyed call.
 type keying struct {
 	Local
-	key entitykey.CallKey
+	key      entitykey.CallKey
+	compares bool
+}
+
+// keyFor returns the key of the call with a request.
+func (k keying) keyFor(request any) entitykey.CallKey {
+	if k.compares {
+		k.key.Fingerprint = entitykey.Fingerprint(request)
+	}
+	return k.key
 }
 
 func (k Key) internal() (entitykey.CallKey, error) {

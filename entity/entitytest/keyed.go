@@ -23,7 +23,8 @@ type receiptKey struct {
 
 // receipt is the saved reply to a keyed call.
 type receipt struct {
-	reply term.Raw
+	reply       term.Raw
+	fingerprint string
 	// expiresAt is in Unix milliseconds.
 	expiresAt int64
 }
@@ -51,6 +52,9 @@ func (h *host) handleKeyed(scope handlerenv.Scope, r handlerenv.Request) (handle
 	now := h.world.Now()
 	h.lastUse = now
 	if saved := h.world.receiptOf(receiptKey{h.address, r.Key.ID}); saved.reply != nil && now.UnixMilli() < saved.expiresAt {
+		if r.Key.IsReused(saved.fingerprint) {
+			return handlerenv.Result{}, entity.ErrKeyReused
+		}
 		return handlerenv.Result{Reply: saved.reply}, nil
 	}
 	if r.Key.Until == 0 {

@@ -92,7 +92,7 @@ func (h *host) checkSave(e handlerenv.Effects, stateBytes int) error {
 	switch request := h.uncommitted; {
 	case request == nil:
 	case request.message == nil:
-		s.CallKey = request.key.ID
+		s.CallKey, s.Fingerprint, s.ExpiresAt = request.key.ID, request.key.Fingerprint, request.key.ExpiresAt()
 	default:
 		s.Handled = &messages.Stored{Message: entitykey.Message{Ticket: request.message.Ticket}, Bytes: w.messageBytes(request.message.Ticket)}
 	}
@@ -127,7 +127,7 @@ func (w *World) commitRequest(a address, request *repeatable, reply term.Raw) {
 	if request.message != nil {
 		w.messages.remove(request.message.Ticket)
 	} else {
-		w.receipts[receiptKey{a, request.key.ID}] = receipt{reply: reply, expiresAt: request.key.ExpiresAt()}
+		w.receipts[receiptKey{a, request.key.ID}] = receipt{reply: reply, fingerprint: request.key.Fingerprint, expiresAt: request.key.ExpiresAt()}
 	}
 }
 

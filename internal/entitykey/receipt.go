@@ -32,6 +32,8 @@ type CallKey struct {
 	Until int64
 	// Retention is how long the receipt lasts after that, in milliseconds.
 	Retention int64
+	// Fingerprint is that of the request, or "" if the caller does not want it compared.
+	Fingerprint string
 }
 
 // Validate returns why no host would accept the key, or nil.
@@ -65,5 +67,6 @@ func ReceiptsOf(kind etf.Term) etf.Term { return etf.Tuple{receiptTag, kind} }
 
 var hasReceiptTag, _ = term.Prefix(etf.Tuple{receiptTag}) // the prefix is valid
 
-// IsReceiptKey reports whether a key in the encoding of term.Key begins like that of a receipt.
+// IsReceiptKey reports whether a key in the encoding of term.Key begins like that of a receipt, as
+// a FingerprintKey also does.
 func IsReceiptKey(key []byte) bool { return hasReceiptTag(string(key)) }

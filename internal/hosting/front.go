@@ -128,6 +128,12 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 		return newNotification(r.ID, positions), deadline, isBinary && isNotification(positions)
 	case !r.Op.HasPayload():
 		return r, deadline, len(parts) == 2
+	case len(parts) == 2:
+		return r, deadline, false
+	}
+	payload, err := encode(parts[2])
+	r.Payload = payload
+	switch {
 	case r.Op == Call && len(parts) == 4:
 		deadline, ok = parseDeadline(parts[3])
 	case r.Op == Once && len(parts) == 4:
@@ -135,8 +141,6 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	case r.Op == Once, len(parts) != 3:
 		return r, deadline, false
 	}
-	payload, err := encode(parts[2])
-	r.Payload = payload
 	return r, deadline, ok && err == nil
 }
 

@@ -30,7 +30,11 @@ const (
 )
 
 // The options that have the key of a call.
-const keyOption, untilOption, retentionOption = etf.Atom("key"), etf.Atom("until"), etf.Atom("retention")
+const (
+	keyOption, untilOption, retentionOption = etf.Atom("key"), etf.Atom("until"), etf.Atom("retention")
+	// compareOption is for the request once. The caller's host replaces it with fingerprintOption.
+	compareOption, fingerprintOption = etf.Atom("compare"), etf.Atom("fingerprint")
+)
 
 // NewCallKey returns a unique key that lasts for the timeout of its call.
 func NewCallKey() entitykey.CallKey { return entitykey.CallKey{ID: rand.Text()} }
@@ -128,17 +132,28 @@ func (r *Request) setKeyOption(name etf.Atom, value any) (ok bool) {
 	return ok
 }
 
-// parsePlainKey parses the options of the request {once, Id, Request, Options}.
+// parsePlainKey parses the options of the request {once, Id, Request, Options}, after the payload
+// has been set.
 func (r *Request) parsePlainKey(options any) (deadline time.Time, ok bool) {
 	generated := NewCallKey()
 	r.Key, deadline = generated, time.Now().Add(KeyedTimeout)
 	pairs, ok := pairsOf(options)
+	compares := false
 	for _, option := range pairs {
-		if name := atom(option.Key); ok && name == "timeout" {
+		switch name := atom(option.Key); name {
+		case "timeout":
 			deadline, ok = parseDeadline(option.Value)
-		} else if ok {
+		case compareOption:
+			compares, ok = option.Value.(bool)
+		default:
 			ok = r.setKeyOption(name, option.Value)
 		}
+		if !ok {
+			return deadline, false
+		}
+	}
+	if compares {
+		r.Key.Fingerprint = entitykey.Fingerprint(r.Payload)
 	}
 	hasEnd := r.Key.ID == generated.ID || r.Key.Until != 0 || r.Key.Retention != 0
 	return deadline, ok && hasEnd && r.Key.Validate() == nil

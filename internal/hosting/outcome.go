@@ -42,6 +42,7 @@ const (
 	startFailed    verdict = "start_failed"
 	expired        verdict = "expired"
 	notRepeatable  verdict = "not_repeatable"
+	keyReused      verdict = "key_reused"
 	// noRoomForReceipt is sent as tooLarge.
 	noRoomForReceipt verdict = "no_room_for_receipt"
 	// obstructed is the reply to a dueMessage that cannot run.
@@ -63,6 +64,7 @@ var errorOf = map[verdict]error{
 	unknownRequest: ErrUnknownRequest,
 	expired:        ErrExpired,
 	notRepeatable:  ErrNotRepeatable,
+	keyReused:      ErrKeyReused,
 
 	noRoomForReceipt: ErrNoRoomForReceipt,
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -35,6 +36,9 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 	if r.Op == Once {
 		options[keyOption], options[untilOption], options[retentionOption] = []byte(r.Key.ID), r.Key.Until, r.Key.Retention
 		options[refusalsOption] = r.acceptsRefusal
+	}
+	if r.Key.Fingerprint != "" {
+		options[fingerprintOption] = []byte(r.Key.Fingerprint)
 	}
 	payload := []byte(r.Payload)
 	if r.Op == Delete {
@@ -78,6 +82,12 @@ func (r *Request) parseOptions(options any) (ok bool) {
 			r.ignoresPid = option.Value == any(false)
 		case refusalsOption:
 			r.acceptsRefusal = r.Op == Once && option.Value == any(true)
+		case fingerprintOption:
+			fingerprint, _ := as[[]byte](option.Value)
+			r.Key.Fingerprint = string(fingerprint)
+			if len(fingerprint) != entitykey.FingerprintBytes {
+				return false
+			}
 		case keyOption, untilOption, retentionOption:
 			if r.Op == Once && !r.setKeyOption(name, option.Value) {
 				return false

@@ -32,9 +32,9 @@ type Save struct {
 	ID   string
 	handlerenv.Effects
 	// CallKey is the ID of the running keyed call, or "". Its receipt expires at ExpiresAt, in Unix
-	// milliseconds.
-	CallKey   string
-	ExpiresAt int64
+	// milliseconds. Fingerprint is that of its key.
+	CallKey, Fingerprint string
+	ExpiresAt            int64
 	// Handled is the running message, or nil.
 	Handled *messages.Stored
 	// CanceledBytes returns the size of a canceled message's value. If it is nil, only the store
@@ -49,6 +49,10 @@ func (s *Save) Writes() (w fenced.Writes, _ error) {
 			return w, fmt.Errorf("cannot save the reply: %w", err)
 		}
 		w.AddReceipt(entitykey.ReceiptKey(s.Kind, s.ID, s.CallKey), s.Reply, s.ExpiresAt)
+	}
+	if s.Fingerprint != "" {
+		key := entitykey.FingerprintKey(s.Kind, s.ID, s.CallKey, s.ExpiresAt)
+		w.AddReceipt(key, []byte(s.Fingerprint), entitykey.FingerprintExpiresAt(s.ExpiresAt))
 	}
 	if m := s.Handled; m != nil {
 		w.Consume(m.Ticket, m.Rev, m.Bytes)

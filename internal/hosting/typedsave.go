@@ -117,6 +117,7 @@ func (t *typedInstance) writesOf(e handlerenv.Effects) (fenced.Writes, error) {
 	case a.Op == Once:
 		// After a long handler, the store would refuse the deadline of the key.
 		s.CallKey, s.ExpiresAt = a.Key.ID, max(a.Key.ExpiresAt(), h.now().Add(entitykey.ClockMargin).UnixMilli())
+		s.Fingerprint = a.Key.Fingerprint
 	default:
 		s.Handled = &a.hold.message
 	}

@@ -91,7 +91,10 @@ func (t *typedInstance) startVerification(a *attempt) {
 // verifyMessage, it is called without the mutex.
 func (t *typedInstance) verifyCall(key entitykey.CallKey) outcome {
 	h := t.host
-	reply, err := t.record.Receipt(key.ID)
+	reply, fingerprint, err := t.record.Receipt(key)
+	if key.IsReused(fingerprint) {
+		return outcome{verdict: keyReused}
+	}
 	if reply != nil {
 		return outcome{verdict: succeeded, value: reply}
 	}

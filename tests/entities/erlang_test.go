@@ -60,13 +60,18 @@ var patientSilence = fmt.Sprint(expect.Silence.Milliseconds())
 // startErlang starts an Erlang node beside the store. The members use no EPMD, so they dial it.
 func (s store) startErlang(t *testing.T, o beam.OTP, source, name string, flags ...string) *erlangDriver {
 	e := startErlang(t, o, source, name, beam.Network{Cookie: s.Cookie(), EPMDPort: s.epmd}, s.Node(0).Name(), flags...)
+	s.dial(t, e, name)
+	return e
+}
+
+// dial connects the members to an Erlang node, whose name is given without its host.
+func (s store) dial(t *testing.T, e *erlangDriver, name string) {
 	e.cluster = s.Cluster
 	port := e.number("element(2, erl_epmd:port_please(%q, {127,0,0,1}))", name)
 	for i := range members {
 		require.NoError(t, s.Node(i).AddStaticRoute(e.Name, "127.0.0.1", uint16(port), node.RouteOptions{}))
 	}
 	e.connect()
-	return e
 }
 
 // startWithWrongClock starts a node whose time of day has an offset. It uses the OTP release
@@ -175,6 +180,9 @@ func erlangOperation(r request) string {
 	switch {
 	case r.op != opOnce:
 		return string(r.op)
+	case r.key.Compare:
+		r.key.Compare = false
+		return "{compare, " + erlangOperation(r) + "}"
 	case r.key.ID == "":
 		return "{once, true}"
 	case r.key.Retention > 0:

@@ -250,7 +250,8 @@ func (g *goDriver) inProcess(f func(*gen.ServerProcess) (etf.Term, error)) (resu
 // reasons has the Go error of each reason in docs/reference/entities.md that has no details.
 var reasons = map[string]error{"unavailable": entity.ErrUnavailable, "ignore": entity.ErrIgnore, "busy": paxoskv.ErrBusy,
 	"too_large": paxoskv.ErrTooLarge, "indeterminate": paxoskv.ErrIndeterminate, "not_started": paxoskv.ErrClosed,
-	"no_alarm": entitytest.ErrNoAlarm, "failed": entity.ErrFailed, "full": paxoskv.ErrFull, "not_repeatable": entity.ErrNotRepeatable}
+	"no_alarm": entitytest.ErrNoAlarm, "failed": entity.ErrFailed, "full": paxoskv.ErrFull, "not_repeatable": entity.ErrNotRepeatable,
+	"key_reused": entity.ErrKeyReused}
 
 // format returns a result as the Erlang client would.
 func format(result any, err error) string {

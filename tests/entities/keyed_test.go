@@ -18,6 +18,7 @@ var keyedScenarios = []scenario{
 	{"once: delete in handler", receiptOutlivesDeleteInHandler},
 	{"once: duplicates", concurrentDuplicates(false)},
 	{"once: duplicates with batch", concurrentDuplicates(true)},
+	{"once: compare", reusedKeyIsRefused},
 	{"once: until", keyExpires},
 	{"once: until in the queue", keyExpiresInQueue},
 	{"once: no handler", unknownRequestGetsNoReceipt},

@@ -35,13 +35,17 @@ func TestErlangHostsUpgradeWithReceiptsAndMessages(t *testing.T) {
 	})
 }
 
-// The hosts and the command of the release write the backup, which gets into a current cluster.
+// The hosts and the command of the release write the backup, which gets into a current cluster. It
+// also has a fingerprint from a current host.
 func TestReleasedBackupHasReceiptsAndMessages(t *testing.T) {
 	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
 		u := startUpgrade(t, r)
 		u.a, u.b = u.old[0], u.old[1]
 		u.begin(ledgers, u.a, u.b)
 		work := u.leaveWork(u.a, u.b)
+		compared, key := u.otherKind("compared"), comparingKeyOf("k")
+		compared.begin(ledgers, startMember(t, u.config("current@127.0.0.1"), u.logs))
+		compared.once("id", key, action{Note: "first"}).returns(noted(1))
 		command := cluster.Command{Program: r.Program, Cookie: u.network.Cookie, Mapper: u.network.EPMDPort}
 		backup, errs, status := command.Run(t, "backup", "--at", cluster.Name(1), "--timeout", "30s")
 		require.Zero(t, status, errs)
@@ -56,6 +60,12 @@ func TestReleasedBackupHasReceiptsAndMessages(t *testing.T) {
 		restored.begin(ledgers, host)
 		work.requireFinished(&restored)
 		restored.awaitMessages()
+
+		compared = restored.otherKind("compared")
+		defer compared.end()
+		compared.begin(ledgers, host)
+		compared.once("id", key, action{Note: "other"}).returns(keyReused)
+		compared.once("id", key, action{Note: "first"}).returns(noted(1))
 	})
 }
 
@@ -74,6 +84,7 @@ func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
 
 	u.swapHost(&u.a, replaceA)
 	onA.requireFinished(&u.scene)
+	u.requireComparisonSurvivesRollback()
 	sender, receiver, follower := u.id(u.a), u.id(u.b), u.id(u.a)
 	u.post(sender, u.to(receiver, "first"), u.to(receiver, "timer").at(after(soon)).following(),
 		u.to(follower, "follower").following())

@@ -46,6 +46,15 @@ defmodule PaxosKV.Client.EntityTest do
     assert {:ok, {[], _}} = call.(DateTime.add(DateTime.utc_now(), 3600))
   end
 
+  test "a key with compare refuses another request" do
+    kind = :"compared #{System.system_time()}"
+    start_supervised!({Entity, name: kind, module: Basket, repeatable: true})
+    options = [once: {"key", {:retention, 60_000}}, compare: true, timeout: @timeout]
+    assert {:ok, reply} = Entity.call(kind, "a", :items, options)
+    assert Entity.call(kind, "a", :erase, options) == {:error, :key_reused}
+    assert Entity.call(kind, "a", :items, options) == {:ok, reply}
+  end
+
   defmodule Collector do
     use GenServer
 

@@ -1,7 +1,6 @@
 package fenced
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -80,22 +79,4 @@ func (r *Record) adoptRev(written entitykey.Content) error {
 	}
 	r.setSaved(a.Rev, written)
 	return nil
-}
-
-// Receipt returns the saved reply to a keyed call by a linearizable read, or nil. The claim has
-// fenced all earlier instances, so none can create the receipt afterwards.
-func (r *Record) Receipt(key string) (term.Raw, error) {
-	a, err := r.records.get(entitykey.ReceiptKey(r.records.tenure.Kind, r.id, key))
-	if errors.Is(err, status.ErrNotFound) {
-		return nil, nil
-	} else if errors.Is(err, status.ErrDamaged) { // the call has run, and its reply is lost
-		return nil, status.Indeterminate(err)
-	} else if err != nil {
-		return nil, err
-	}
-	value, _ := term.Decode([]byte(a.Value))
-	if reply, _ := value.([]byte); len(reply) > 0 {
-		return reply, nil
-	}
-	return nil, status.Indeterminate(errors.New("the key of the receipt has another kind of value"))
 }

@@ -46,10 +46,11 @@ func (w *Writes) add(s bucket.Step, key, value etf.Term) {
 	w.steps = append(w.steps, s)
 }
 
-// AddReceipt creates the receipt of a keyed call, which expires at a time in Unix milliseconds.
-func (w *Writes) AddReceipt(key etf.Term, reply term.Raw, expiresAt int64) {
+// AddReceipt creates the receipt of a keyed call or its fingerprint, which expires at a time in
+// Unix milliseconds.
+func (w *Writes) AddReceipt(key etf.Term, content []byte, expiresAt int64) {
 	deadline := []paxos.Tie{{Kind: paxos.TieTime, Deadline: expiresAt}}
-	w.add(bucket.Step{Kind: txn.Create, Query: bucket.Query{Ties: deadline}}, key, []byte(reply))
+	w.add(bucket.Step{Kind: txn.Create, Query: bucket.Query{Ties: deadline}}, key, content)
 }
 
 // Post creates a message.

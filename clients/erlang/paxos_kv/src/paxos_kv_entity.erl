@@ -157,9 +157,11 @@
     interruptible => boolean()
 }.
 
--type request_options() :: [{timeout | cause | once | force, term()}] | #{
+-type request_options() :: [{timeout | cause | once | compare | force, term()}] | #{
     %% Only for a call (default false).
     once => once(),
+    %% Only for a call, and without effect unless it has a key (default false): see call/4.
+    compare => boolean(),
     %% Only for a delete (default false): see delete/3.
     force => boolean(),
     %% In milliseconds (default 5,000, and 15,000 for a keyed call).
@@ -205,6 +207,8 @@
     expired |
     %% The entity's host does not accept keyed calls: set its option repeatable.
     not_repeatable |
+    %% The call has the option compare, and its key has the receipt of another request.
+    key_reused |
     %% The cluster has no room for the state. The request has not changed the saved state.
     full |
     %% No host accepted the request in time.
@@ -310,8 +314,9 @@ call(Name, Id, Request) ->
 %% after any other error none has. An invalid option raises `{bad_option, Option}'.
 %%
 %% With the option `once' it is a keyed call, which is repeated through crashes. A repetition with
-%% the same key has no second effect, and returns the saved reply. The requests are not compared.
-%% After `expired' the outcome is unknown too.
+%% the same key has no second effect, and returns the saved reply. If both calls have the option
+%% `compare' and their requests differ, the later one returns `key_reused' instead. After `expired'
+%% the outcome is unknown too.
 -spec call(atom(), id(), term(), timeout() | request_options()) -> {ok, term()} | error().
 call(Name, Id, Request, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:request(Name, call, Id, Request, TimeoutOrOptions).

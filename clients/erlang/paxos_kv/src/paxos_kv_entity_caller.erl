@@ -41,7 +41,8 @@ request_for(Sender, Name, Op, Id, Message, Options) ->
 
 send(Sender, Name, Id, #{op := {once, Key}, message := Request} = Options) ->
     Timeout = maps:get(timeout, Options, paxos_kv_entity_keyed:default_timeout()),
-    paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Key, Timeout);
+    Given = maps:merge(Key, maps:with([compare], Options)),
+    paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Given, Timeout);
 send(Sender, Name, Id, #{op := Op, message := Message} = Options) ->
     Timeout = maps:get(timeout, Options, ?TIMEOUT),
     paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout).
@@ -84,6 +85,9 @@ read_option({force, true}, #{op := delete} = Options) ->
     Options#{message := force};
 read_option({force, false}, #{op := delete} = Options) ->
     Options#{message := []};
+read_option({compare, Flag}, #{op := Op} = Options)
+  when is_boolean(Flag), Op =:= call orelse element(1, Op) =:= once ->
+    Options#{compare => Flag};
 read_option({once, false}, #{op := call} = Options) ->
     Options;
 read_option({once, Value} = Option, #{op := call} = Options) ->

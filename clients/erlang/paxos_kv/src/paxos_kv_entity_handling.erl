@@ -192,7 +192,7 @@ is_in_mailbox(Tag) ->
 
 commit_steps({once, Receipt}, Options) ->
     Reply = paxos_kv_entity_receipt:encode_reply(Options),
-    [paxos_kv_entity_receipt:step(Reply, paxos_kv_clock:now(), Receipt)];
+    paxos_kv_entity_receipt:steps(Reply, paxos_kv_clock:now(), Receipt);
 commit_steps({message, Key, Rev}, _) ->
     [{if_rev, Key, Rev}, {delete, Key}].
 

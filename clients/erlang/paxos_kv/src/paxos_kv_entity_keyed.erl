@@ -10,14 +10,16 @@
 -export_type([given/0]).
 
 %% The parts of a key that the caller has chosen.
--type given() :: #{key => binary(), until => integer(), retention => non_neg_integer()}.
+-type given() ::
+    #{key => binary(), until => integer(), retention => non_neg_integer(), compare => boolean()}.
 
 -record(call, {
     sender :: pid(),
     name :: atom(),
     id :: binary(),
     request :: term(),
-    key :: given(),
+    %% It is a paxos_kv_entity_receipt:key() once it has until.
+    key :: map(),
     chooses_until :: boolean(),
     deadline :: paxos_kv_retry:deadline(),
     %% An attempt may have taken effect.
@@ -64,10 +66,13 @@ read_request(Options) ->
     end.
 
 validate(Given) ->
-    Key = maps:merge(#{key => <<"generated">>, until => 0, retention => 0}, Given),
+    Defaults = #{key => <<"generated">>, until => 0, retention => 0, compare => false},
+    {Compares, Key} = maps:take(compare, maps:merge(Defaults, Given)),
     HasEnd = not is_map_key(key, Given) orelse is_map_key(until, Given) orelse
         maps:get(retention, Key) =/= 0,
-    case HasEnd andalso map_size(Key) =:= 3 andalso paxos_kv_entity_receipt:is_valid(Key) of
+    IsValid = is_boolean(Compares) andalso map_size(Key) =:= 3 andalso
+        paxos_kv_entity_receipt:is_valid(Key),
+    case HasEnd andalso IsValid of
         true ->
             {ok, Given};
         false ->
@@ -77,7 +82,8 @@ validate(Given) ->
 -spec call(Sender :: pid(), atom(), binary(), term(), given(), timeout()) ->
     paxos_kv_entity_route:result().
 call(Sender, Name, Id, Request, Given, Timeout) ->
-    Key = maps:merge(#{key => paxos_kv_entity_store:unique_name(), retention => 0}, Given),
+    Key = maps:merge(#{key => paxos_kv_entity_store:unique_name(), retention => 0},
+                     with_fingerprint(Request, Given)),
     Call = #call{sender = Sender, name = Name, id = Id, request = Request, key = Key,
                  chooses_until = not is_map_key(until, Given),
                  deadline = paxos_kv_retry:deadline(Timeout),
@@ -90,6 +96,11 @@ call(Sender, Name, Id, Request, Given, Timeout) ->
         _ ->
             attempt(Call)
     end.
+
+with_fingerprint(Request, #{compare := true} = Given) ->
+    maps:remove(compare, Given#{fingerprint => paxos_kv_entity_fingerprint:of_request(Request)});
+with_fingerprint(_, Given) ->
+    maps:remove(compare, Given).
 
 with_until(unknown, C) ->
     C;

@@ -6,7 +6,7 @@
          admit/1,
          keeps/2,
          encode_reply/1,
-         step/3]).
+         steps/3]).
 
 -export([new_table/0,
          count/1,
@@ -21,6 +21,8 @@
     key := binary(),
     until := integer(),
     retention := non_neg_integer(),
+    %% The caller wants its request compared with that of the receipt.
+    fingerprint => paxos_kv_entity_fingerprint:fingerprint(),
     %% The caller accepts the reply `{refused, Reply}'.
     refusals => term()
 }.
@@ -31,6 +33,7 @@
     key :: paxos_kv:key(),
     until :: integer(),
     expires_at :: integer(),
+    fingerprint :: paxos_kv_entity_fingerprint:fingerprint() | none,
     refusals :: boolean(),
     table :: table()
 }).
@@ -48,9 +51,14 @@
 -define(MAX_RECEIPTS, 250000).
 %% The timeout for the time of the quorum, in milliseconds.
 -define(CLOCK_TIMEOUT, 2000).
+%% The timeout for a receipt or a fingerprint, in milliseconds.
+-define(READ_TIMEOUT, 5000).
 
 %% @doc Whether a term is a key().
 -spec is_valid(term()) -> boolean().
+is_valid(#{fingerprint := Fingerprint}) when not is_binary(Fingerprint);
+                                             byte_size(Fingerprint) =/= 16 ->
+    false;
 is_valid(#{key := Key, until := Until, retention := Retention})
   when is_binary(Key), is_integer(Until), is_integer(Retention) ->
     Key =/= <<>> andalso byte_size(Key) =< ?MAX_KEY andalso Until =< ?MAX_UNTIL andalso
@@ -63,6 +71,7 @@ new({#{name := Kind, receipts := Table}, Id}, Options) ->
     #{key := Key, until := Until, retention := Ms} = Options,
     #receipt{key = {paxos_kv_entity_receipt, Kind, Id, Key}, until = Until,
              expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table,
+             fingerprint = maps:get(fingerprint, Options, none),
              refusals = maps:get(refusals, Options, false) =:= true}.
 
 %% @doc Returns the saved reply, or the milliseconds within which a new call may begin. The instance
@@ -70,18 +79,49 @@ new({#{name := Kind, receipts := Table}, Id}, Options) ->
 -spec admit(receipt()) ->
     {new, Left :: non_neg_integer()} | {ok, binary()} | {error, paxos_kv_entity:reason()}.
 admit(#receipt{key = Key} = Receipt) ->
-    case paxos_kv:get(Key) of
-        {ok, Reply} when is_binary(Reply) ->
+    case read(Key) of
+        {ok, Reply, ExpiresAt} ->
+            compare(Reply, ExpiresAt, Receipt);
+        absent ->
+            admit_new(Receipt);
+        Error ->
+            Error
+    end.
+
+compare(Reply, _, #receipt{fingerprint = none}) ->
+    {ok, Reply};
+compare(Reply, ExpiresAt, #receipt{key = Key, fingerprint = Fingerprint}) ->
+    case read(fingerprint_key(Key, ExpiresAt)) of
+        {ok, Fingerprint, _} ->
             {ok, Reply};
-        {ok, _} ->
+        {ok, _, _} ->
+            {error, key_reused};
+        absent ->
+            {ok, Reply};
+        Error ->
+            Error
+    end.
+
+%% Returns the binary and the deadline of a receipt or a fingerprint. paxos_kv:get/2 lacks the
+%% option ties.
+read(Key) ->
+    Call = paxos_kv_options:default([ties], paxos_kv_retry:deadline(?READ_TIMEOUT)),
+    case paxos_kv_retry:call(read, {get, Key, []}, Call) of
+        {ok, Content, _Rev, _Stale, Ties} when is_binary(Content) ->
+            {ok, Content, proplists:get_value(until, Ties, 0)};
+        {ok, _, _, _, _} ->
             {error, indeterminate};
-        {error, {damaged, _}} -> % the call has run, and its reply is lost
+        {error, {damaged, _}} -> % a call has run, and this part of its receipt is lost
             {error, indeterminate};
         {error, not_found} ->
-            admit_new(Receipt);
+            absent;
         {error, _} ->
             {error, unavailable}
     end.
+
+%% The key has the receipt's deadline, so that a later receipt does not inherit the fingerprint.
+fingerprint_key(ReceiptKey, ExpiresAt) ->
+    erlang:append_element(ReceiptKey, ExpiresAt).
 
 %% Only a time from after the read proves that the receipt has not expired before it.
 admit_new(#receipt{until = Until, table = Table}) ->
@@ -111,11 +151,15 @@ encode_reply(#{reply := Reply}) ->
 encode_reply(#{}) ->
     error({missing_option, reply}).
 
-%% @doc Returns the step that creates a receipt. The store refuses a deadline that has passed, so
-%% the receipt of a callback that has outlasted its key gets a later one.
--spec step(Reply :: binary(), Now :: integer(), receipt()) -> paxos_kv:step().
-step(Reply, Now, #receipt{key = Key, expires_at = ExpiresAt}) ->
-    {create, Key, Reply, [{until, max(ExpiresAt, Now + ?CLOCK_MARGIN)}]}.
+%% @doc Returns the steps that create a receipt. The store refuses a deadline that has passed, so
+%% the receipt of a callback that has outlasted its key gets a later one. The fingerprint lasts
+%% longer, so that a host which has just read the receipt still finds it.
+-spec steps(Reply :: binary(), Now :: integer(), receipt()) -> [paxos_kv:step(), ...].
+steps(Reply, Now, #receipt{key = Key, expires_at = ExpiresAt, fingerprint = Fingerprint}) ->
+    Deadline = max(ExpiresAt, Now + ?CLOCK_MARGIN),
+    [{create, Key, Reply, [{until, Deadline}]}
+     | [{create, fingerprint_key(Key, Deadline), Fingerprint, [{until, Deadline + ?CLOCK_MARGIN}]}
+        || Fingerprint =/= none]].
 
 %% The count
 

@@ -241,7 +241,8 @@ on_reply({error, busy}, R) ->
     fail(busy, R);
 on_reply({error, Reason}, _)
   when Reason =:= ignore; Reason =:= too_large; Reason =:= bad_request; Reason =:= unknown_request;
-       Reason =:= full; Reason =:= expired; element(1, Reason) =:= start_failed ->
+       Reason =:= full; Reason =:= expired; Reason =:= key_reused;
+       element(1, Reason) =:= start_failed ->
     {error, Reason};
 on_reply(_, R) ->
     fail(indeterminate, R).

@@ -68,14 +68,15 @@ absent_between(LowerMs, UpperMs) ->
 
 receipt_is_read_before_the_time() ->
     Table = paxos_kv_entity_receipt:new_table(),
-    ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>}}], Table)),
+    ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>, ?REV(1), false, []}}], Table)),
     ?assertEqual({new, 0}, admit(absent_between(900, 1000), Table)),
     ?assertEqual({error, expired}, admit(absent_between(900, 1001), Table)),
     ?assertEqual({error, unavailable}, admit(absent_between(0, 900), Table)).
 
 receipt_of_late_callback_has_not_expired_test() ->
     Receipt = receipt(paxos_kv_entity_receipt:new_table()),
-    [?assertMatch({create, _, _, [{until, Until}]}, paxos_kv_entity_receipt:step(<<>>, Now, Receipt))
+    [?assertMatch([{create, _, _, [{until, Until}]}],
+                  paxos_kv_entity_receipt:steps(<<>>, Now, Receipt))
      || {Now, Until} <- [{900, 36000}, {50000, 80000}]].
 
 receipts_are_limited_until_they_expire() ->
@@ -84,7 +85,7 @@ receipts_are_limited_until_they_expire() ->
     [ok = paxos_kv_entity_receipt:count(Receipt) || _ <- lists:seq(1, 250000)],
     ok = paxos_kv_entity_receipt:expire(36000, Table),
     ?assertEqual({error, busy}, admit(absent_between(1, 1), Table)),
-    ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>}}], Table)),
+    ?assertEqual({ok, <<"saved">>}, admit([{get, {ok, <<"saved">>, ?REV(1), false, []}}], Table)),
     ok = paxos_kv_entity_receipt:expire(37000, Table),
     ?assertEqual({new, 999}, admit(absent_between(1, 1), Table)).
 

@@ -101,6 +101,7 @@ defmodule PaxosKV.Client.Entity do
     * `:expired` - the time of the call's key has passed, so the outcome of earlier attempts is
       unknown
     * `:not_repeatable` - the entity's host does not accept keyed calls: set `repeatable: true`
+    * `:key_reused` - the call has `compare: true`, and its key has the receipt of another request
     * `:full` - the cluster has no room for the state; the request has not changed the saved state
     * `:unavailable` - no host accepted the request in time
     * `:busy` - the entity is overloaded, too many requests are waiting, or the VM is near its
@@ -137,7 +138,7 @@ defmodule PaxosKV.Client.Entity do
   """
   @type once :: boolean | {binary, time | DateTime.t() | {:retention, pos_integer}}
 
-  @type call_options :: [timeout: timeout, cause: boolean, once: once]
+  @type call_options :: [timeout: timeout, cause: boolean, once: once, compare: boolean]
 
   @typedoc "The name of a message, which a state can hold."
   @type ticket :: binary
@@ -218,8 +219,9 @@ defmodule PaxosKV.Client.Entity do
   other error none has. To call without blocking, wrap this function in `Task.async/1`.
 
   With the option `:once` it is a keyed call, which is repeated through crashes, by default for
-  15 s. A repetition with the same key has no second effect, and returns the saved reply. The
-  requests are not compared. After `:expired` the outcome is unknown too.
+  15 s. A repetition with the same key has no second effect, and returns the saved reply. If both
+  calls have `compare: true` and their requests differ, the later one returns `:key_reused` instead.
+  After `:expired` the outcome is unknown too.
   """
   @spec call(atom, id, term, timeout | call_options) :: {:ok, term} | error
   def call(name, id, request, timeout_or_options \\ 5000)
