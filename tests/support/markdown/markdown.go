@@ -86,6 +86,15 @@ func (p Page) Block(language string) string {
 	return code
 }
 
+// Blocks returns the fenced code blocks in a language under a heading.
+func (p Page) Blocks(heading, language string) (blocks []string) {
+	for _, rest := range strings.Split(p.section(heading), "```"+language+"\n")[1:] {
+		code, _, _ := strings.Cut(rest, "```")
+		blocks = append(blocks, code)
+	}
+	return blocks
+}
+
 // Code returns the code spans of a text, without its fenced blocks.
 func Code(text string) (spans []string) {
 	for _, match := range spanPattern.FindAllStringSubmatch(fencePattern.ReplaceAllString(text, ""), -1) {
