@@ -127,7 +127,7 @@ func TestCommandExplainsAndEndsStuckWork(t *testing.T) {
 				"delete":        deleteWithMessages,
 				"singleton":     listedSingleton,
 			} {
-				scenarios = append(scenarios, scenario{name + " " + title, func(s *scene) { run(newOperator(s, network)) }})
+				scenarios = append(scenarios, scenario{title + " " + name, func(s *scene) { run(newOperator(s, network)) }})
 			}
 			playTogether(t, scene{store: nodes[0].store(), caller: nodes[0], a: host, b: nodes[2]}, scenarios)
 		})

@@ -53,12 +53,12 @@ func awaitMembers(g *goDriver) {
 
 // Arguments are those of any method of a driver in a child process.
 type Arguments struct {
-	Kind, ID, Message string
-	Op                operation
-	Point             point
-	Timeout, Shutdown time.Duration
-	Limit             int
-	On, Remember      bool
+	Kind, ID, Message    string
+	Op                   operation
+	Point                point
+	Timeout, Shutdown    time.Duration
+	Limit                int
+	On, Remember, Alarms bool
 }
 
 // Results are what such a method returns.

@@ -53,7 +53,7 @@ func (d *releasedDriver) host(kind string, o options) {
 	if o.actor == ledger {
 		method = "HostLedgers"
 	}
-	d.do(method, Arguments{Kind: kind, Remember: o.remember, Shutdown: o.shutdown})
+	d.do(method, Arguments{Kind: kind, Remember: o.remember, Alarms: o.alarms, Shutdown: o.shutdown})
 }
 
 func (d *releasedDriver) stop(name string) { d.do("Stop", Arguments{Kind: name}) }

@@ -4,6 +4,6 @@ package entities
 func (s *Served) HostLedgers(a Arguments, _ *Results) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.g.host(a.Kind, options{actor: ledger, repeatable: true, shutdown: a.Shutdown})
+	s.g.host(a.Kind, options{actor: ledger, repeatable: true, alarms: a.Alarms, shutdown: a.Shutdown})
 	return nil
 }
