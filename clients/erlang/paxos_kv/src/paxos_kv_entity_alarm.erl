@@ -16,8 +16,8 @@
          advance/2,
          handle/2]).
 
--export([after_exit/2,
-         after_failed_start/2,
+-export([after_exit/3,
+         after_failed_start/3,
          unwritten/1,
          write/2,
          written/1,
@@ -285,9 +285,10 @@ reply(From, Reason) when Reason =:= indeterminate; Reason =:= unavailable ->
 reply(From, Result) ->
     paxos_kv_entity_reply:send(From, fire, {ok, Result}).
 
-%% @doc Notes the exit of an instance that has served. An attempt without a reply has failed.
--spec after_exit(Reason :: term(), alarm()) -> alarm().
-after_exit(Reason, #alarm{attempt = T} = A) ->
+%% @doc Notes the exit of an instance that has served. An attempt without a reply has failed, and
+%% its stored error describes Cause.
+-spec after_exit(Reason :: term(), Cause :: term(), alarm()) -> alarm().
+after_exit(Reason, Cause, #alarm{attempt = T} = A) ->
     Closed = cancel_timer(close(A#alarm{server = undefined})),
     case T of
         undefined ->
@@ -297,17 +298,19 @@ after_exit(Reason, #alarm{attempt = T} = A) ->
         #attempt{phase = writing} ->
             Closed#alarm{attempt = T#attempt{phase = exited}};
         #attempt{} ->
-            {failed, Crash} = count(failure(Reason, A), A),
+            _ = count(failure(Reason, A), A),
+            Crash = paxos_kv_entity_report:describe(Cause),
             Closed#alarm{attempt = T#attempt{phase = exited, result = indeterminate, crash = Crash}}
     end.
 
 %% @doc Counts a failed start as an attempt if the alarm is near, so that the starts back off.
--spec after_failed_start(Reason :: term(), alarm()) -> alarm().
-after_failed_start(Reason, #alarm{pending = Pending} = A) ->
+-spec after_failed_start(Reason :: term(), Cause :: term(), alarm()) -> alarm().
+after_failed_start(Reason, Cause, #alarm{pending = Pending} = A) ->
     case is_near(A) of
         true ->
-            {failed, Cause} = failure(Reason, A),
-            Result = {failed, paxos_kv_entity_report:describe({message, {start_failed, Cause}})},
+            _ = failure(Reason, A),
+            Text = paxos_kv_entity_report:describe(Cause),
+            Result = {failed, paxos_kv_entity_report:describe({message, {start_failed, Text}})},
             A#alarm{attempt = #attempt{tag = {alarm, make_ref()}, phase = exited, fired = Pending,
                                        from = none, result = Result}};
         false ->

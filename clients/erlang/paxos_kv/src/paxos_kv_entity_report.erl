@@ -314,6 +314,10 @@ describe({{too_large, Limit} = Reason, [{_, _, _, _} | _]})
     describe(Reason);
 describe({alarm, {reply, Reply}}) ->
     text("the reply to {paxos_kv, alarm} was ~ts instead of ok", [format_term(Reply)]);
+describe({paxos_kv, save_failed, Reason}) ->
+    <<"cannot save the state: ", (describe({store, Reason}))/binary>>;
+describe({paxos_kv, killed, deadline}) ->
+    <<"the callback has exceeded the deadline; give its work a timeout, or raise that option">>;
 describe({alarm, no_reply}) ->
     <<"the call {paxos_kv, alarm} has had no reply; reply ok to end the alarm">>;
 describe(Reason) ->

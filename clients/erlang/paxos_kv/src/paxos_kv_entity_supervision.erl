@@ -23,6 +23,7 @@
          stages/1,
          killed_for/1,
          lacks_room/1,
+         cause_of_exit/2,
          has_child_spec/1]).
 
 -export_type([stage/0,
@@ -59,8 +60,8 @@
     exited :: {exited, Reason :: term()} | undefined,
     %% In monotonic milliseconds.
     started_at = 0 :: integer(),
-    %% A full cluster has refused a save of the instance.
-    lacks_room = false :: boolean(),
+    %% The error of the save that has killed the instance.
+    save_error = none :: none | {error, term()},
     %% Why the lock was lost.
     loss :: term(),
     origin = none :: paxos_kv_entity_report:origin(),
@@ -93,7 +94,7 @@ start(Rev, Context, #supervision{subject = Subject, child = Child} = S) ->
             {_, Id} ->
                 paxos_kv_entity_child:start_link(Subject, Child, Id, Context)
         end,
-    S#supervision{instance = Instance, lacks_room = false, killed_for = none}.
+    S#supervision{instance = Instance, save_error = none, killed_for = none}.
 
 %% @doc Makes the process of the event started the server.
 -spec accept(row(), supervision()) -> supervision().
@@ -129,7 +130,7 @@ handle({built, Instance, Child}, #supervision{instance = Instance} = S) ->
 handle({saved, Instance, Record}, #supervision{subject = {#{}, _}, instance = Instance} = S) ->
     {{saved, Record}, S};
 handle({save_failed, Reason} = Event, S) ->
-    {Event, report(save_failed, Reason, S#supervision{lacks_room = Reason =:= full})};
+    {Event, report(save_failed, Reason, S#supervision{save_error = {error, Reason}})};
 handle({overdue, Ms}, S) ->
     {none, report(overdue, Ms, S)};
 handle({'EXIT', Instance, Exit}, #supervision{instance = Instance} = S) ->
@@ -139,7 +140,7 @@ handle({'DOWN', _, process, Reaper, _}, #supervision{reaper = Reaper} = S) ->
 handle(_, _) ->
     unknown.
 
-exit_reason(_, #supervision{subject = {#{}, _}, row = undefined, lacks_room = true}) ->
+exit_reason(_, #supervision{subject = {#{}, _}, row = undefined, save_error = {error, full}}) ->
     {store, full};
 %% The restart type of a child spec has no effect on an entity.
 exit_reason({shutdown, {Restart, Reason}}, #supervision{subject = {#{}, _}, child = Child})
@@ -264,8 +265,18 @@ forget_origin(S) ->
 
 %% @doc Whether a full cluster has refused a save of the current or the last instance.
 -spec lacks_room(supervision()) -> boolean().
-lacks_room(#supervision{lacks_room = LacksRoom}) ->
-    LacksRoom.
+lacks_room(#supervision{save_error = Error}) ->
+    Error =:= {error, full}.
+
+%% @doc Returns why the instance has exited, for paxos_kv_entity_report:describe/1. The reason of
+%% one that this host has killed does not show that.
+-spec cause_of_exit(Reason :: term(), supervision()) -> term().
+cause_of_exit(_, #supervision{save_error = {error, Error}}) ->
+    {paxos_kv, save_failed, Error};
+cause_of_exit(_, #supervision{killed_for = deadline}) ->
+    {paxos_kv, killed, deadline};
+cause_of_exit(Reason, _) ->
+    Reason.
 
 -spec instance(supervision()) -> pid() | undefined.
 instance(#supervision{instance = Instance}) ->
