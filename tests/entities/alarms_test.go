@@ -2,6 +2,7 @@ package entities
 
 import (
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -176,11 +177,17 @@ func refusedSaveOfAlarmIsExplained(s *scene) {
 		notes++
 	}
 	s.do(opFire, id).result()
-	await(s, "the failure", true, func() bool { return s.record(id).Alarm.Failures > 0 })
-	hint, err := s.store.Get(apptest.Context(s), s.record(id).Alarm.Hint(id).Key(etf.Atom(s.kind)))
-	require.NoError(s, err)
-	failure, _ := entitykey.ParseHintValue(hint.Raw)
-	require.Regexp(s, "too.large", failure.Error)
+	s.awaitAlarmError(id, "too.large")
+}
+
+// awaitAlarmError waits until the hint of an alarm has an error that matches a regular expression.
+func (s *scene) awaitAlarmError(id, pattern string) {
+	s.Helper()
+	expect.Eventually(s, "an error that matches "+pattern, func() (bool, any) {
+		hint, _ := s.store.Get(apptest.Context(s), s.record(id).Alarm.Hint(id).Key(etf.Atom(s.kind))) // it may just be replaced
+		failure, _ := entitykey.ParseHintValue(hint.Raw)
+		return regexp.MustCompile(pattern).MatchString(failure.Error), failure
+	})
 }
 
 func requestsOutliveCrashedAlarm(s *scene) {

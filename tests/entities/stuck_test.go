@@ -245,6 +245,7 @@ func deadlineEndsAlarm(s *scene) {
 	s.setAlarm(id, after(0))
 	s.awaitPasses(s.a, inAlarm, id, 2)
 	require.Positive(s, s.record(id).Alarm.Failures)
+	s.awaitAlarmError(id, "(?i)deadline")
 }
 
 func deadlineSparesCall(s *scene) {
