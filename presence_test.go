@@ -23,8 +23,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
-// presenceLog applies the events of a presence watch, and checks that they are consistent. It receives
-// events only inside await, so it is a slow receiver at all other times.
+// presenceLog applies the events of a presence watch, and checks that they are consistent. It
+// receives events only inside await, so it is a slow receiver at all other times.
 type presenceLog struct {
 	name    string
 	next    func(*testing.T) paxoskv.Event
