@@ -32,6 +32,10 @@ func full() status.Report {
 		Sessions: []status.Number{{Name: "shop", Value: 2}}, UnknownBuckets: []status.UnknownBucket{{Bucket: "b", Token: "shop"}},
 		Unhosted: []status.Number{{Name: "orders", Value: 27}},
 		Backlogs: []status.Backlog{{Kind: "orders", Pending: 9, Due: 3, Failing: 2, DueAge: 70, FailingAge: 80}},
+		Alarms: []status.Backlog{{Kind: "orders", Oldest: status.WorkItem{ID: `"ë"`},
+			Failed: status.WorkItem{ID: `"ë"…`, Error: `"no"`, Failures: 3, Node: "b@h", FailedAt: 1 << 42}}},
+		Singletons: []status.Singleton{{Name: "clock", Node: "b@h"}}, MoreSingletons: 1, DescribesWork: true, Counting: true,
+		Replacement: status.Replacement{Epoch: 7, Old: []string{"c@h"}, New: []string{"b@h"}, At: 1 << 42},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
 
@@ -67,6 +71,8 @@ func normal(r status.Report) status.Report {
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
+		r.Alarms, r.Singletons = []status.Backlog{}, []status.Singleton{}
+		r.Replacement = status.Replacement{Old: []string{}, New: []string{}}
 		r.Backlogs, r.Damage.LostKeys = []status.Backlog{}, []string{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
 	}

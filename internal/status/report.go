@@ -65,6 +65,8 @@ type Report struct {
 	Wished int    `etf:"wished" json:"wished"`
 	Target int    `etf:"target" json:"target"`
 	Seats  []Seat `etf:"seats" json:"seats"`
+	// Replacement is the last one that the node knows of. Release 0.6 and earlier report none.
+	Replacement Replacement `etf:"replacement" json:"replacement,omitzero"`
 	// VacatesSeats reports that the node can vacate the seat of a member that stays down. Release
 	// 0.6 and earlier cannot.
 	VacatesSeats bool `etf:"vacates_seats" json:"vacates_seats,omitempty"`
@@ -145,6 +147,17 @@ type Report struct {
 	// Backlogs describes the pending messages of entities, for the kinds that have waited longest.
 	// It is as old as Keys.
 	Backlogs []Backlog `etf:"backlogs" json:"backlogs,omitempty"`
+	// DescribesWork reports that the node has the fields up to Counting, unlike release 0.6 and
+	// earlier.
+	DescribesWork bool `etf:"describes_work" json:"describes_work,omitempty"`
+	// Alarms is Backlogs for the kinds with failing or due alarms.
+	Alarms []Backlog `etf:"alarms" json:"alarms,omitempty"`
+	// Singletons lists the running singletons by name. Like a host, a new one may be missing.
+	// MoreSingletons is the number that did not fit.
+	Singletons     []Singleton `etf:"singletons" json:"singletons,omitempty"`
+	MoreSingletons int         `etf:"more_singletons" json:"more_singletons,omitempty"`
+	// Counting reports that a census is running, which will update Keys.
+	Counting bool `etf:"counting" json:"counting,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
 	Fills []Fill `etf:"fills" json:"fills"`
 
@@ -201,6 +214,13 @@ type EntityHost struct {
 	Kind  string `etf:"kind" json:"kind"`
 	Node  string `etf:"node" json:"node"`
 	State string `etf:"state" json:"state"`
+}
+
+// Singleton is a singleton with the node that holds its lock. Name is a term, formatted for
+// display.
+type Singleton struct {
+	Name string `etf:"name" json:"name"`
+	Node string `etf:"node" json:"node"`
 }
 
 // Number is a named integer: a setting or a count.

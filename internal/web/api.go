@@ -69,12 +69,14 @@ func clusterOf(r status.Report) cluster {
 }
 
 // statusBody omits the fields that the schema of /v1/status does not have. Over HTTP, the metrics
-// and /readyz?verbose have their content, except for UnknownBuckets and VacatesSeats, which only
-// the log or the doctor show.
+// and /readyz?verbose have most of their content. The log, the doctor or the status page show the
+// rest.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
 	r.Scrubs, r.Damage = status.Scrubs{}, status.Damage{}
+	r.DescribesWork, r.Alarms, r.Counting = false, nil, false
+	r.Singletons, r.MoreSingletons, r.Replacement = nil, 0, status.Replacement{}
 	r.VacatesSeats, r.Seats = false, slices.Clone(r.Seats)
 	for i := range r.Seats {
 		r.Seats[i].Vacated = false // its incarnation is 0
