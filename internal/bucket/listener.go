@@ -60,13 +60,14 @@ func (x listener) Adopted() {
 	x.store.limitLongEntries()
 }
 
-// propagateCluster passes the ID of the current cluster to every bucket.
+// propagateCluster passes the ID of the current cluster to every bucket, and records a replacement.
 func (s *Store) propagateCluster() {
 	var cfg *paxos.Config
 	s.Driver.View(func(v machine.View) { cfg = v.Config() })
 	if cfg == nil || cfg.Epoch == 0 {
 		return
 	}
+	s.recordReplacement(cfg)
 	s.own.cache.SetCluster(cfg.Cluster)
 	for _, b := range s.Buckets() {
 		b.setCluster(cfg.Cluster)
