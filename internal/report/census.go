@@ -63,9 +63,15 @@ type censusResult struct {
 	moreHosts int
 	// unhosted is the number of hints by kind, for kinds without a host key.
 	unhosted []status.Number
-	// messages describes the pending messages of entities. backlogs has their current ages.
-	messages backlogs
-	backlogs []status.Backlog
+	// singletons are the first locks of singletons, and moreSingletons is the number of the others.
+	singletons     singletonLocks
+	moreSingletons int
+	// messages and alarms describe the pending work of entities. It was still pending at validAt,
+	// in Unix milliseconds.
+	messages, alarms backlogs
+	validAt          int64
+	// isCounting reports that the next census is running.
+	isCounting bool
 	// syncTime is the median duration of the most recent disk writes.
 	syncTime time.Duration
 }
@@ -91,12 +97,14 @@ func (c *census) latest(s *bucket.Store) censusResult {
 		c.running = make(chan struct{})
 		go c.run(s, mark, c.result.messages.waits)
 	}
-	result, validAt := c.result, time.Now().UnixMilli()
-	if result.usage.Counted && mark != c.mark {
+	result := c.result
+	result.validAt, result.isCounting = time.Now().UnixMilli(), c.running != nil
+	if result.usage.Counted && c.hasChanged(mark) {
 		result.usage.Age = time.Since(c.startedAt).Milliseconds() + 1
-		validAt = result.messages.countedAt // the messages may have ended since
 	}
-	result.backlogs = result.messages.at(validAt)
+	if mark != c.mark {
+		result.validAt = c.startedAt.UnixMilli() // the work may have ended since
+	}
 	return result
 }
 
@@ -118,7 +126,13 @@ func (c *census) refresh(s *bucket.Store) {
 func (c *census) isOutdated(current acceptorMark) bool {
 	age := time.Since(c.finishedAt)
 	rest := min(censusRestFactor*c.finishedAt.Sub(c.startedAt), censusMaxAge)
-	return age >= idleCensusMaxAge || age >= rest && (current != c.mark || c.result.messages.hasChanged(time.Now()))
+	return age >= idleCensusMaxAge || age >= rest && c.hasChanged(current)
+}
+
+// hasChanged reports whether a new census would have another result.
+func (c *census) hasChanged(current acceptorMark) bool {
+	now := time.Now()
+	return current != c.mark || c.result.messages.hasChanged(now) || c.result.alarms.hasChanged(now)
 }
 
 // scanPaced calls scan for each hash slot until ctx is done. scan returns its number of keys. It
@@ -142,9 +156,11 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	startedAt := time.Now()
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
+	var singletons singletonKeys
 	var hints hintCount
 	var stored usage
 	messages := newMessageCount(startedAt.UnixMilli(), earlier)
+	alarms := newAlarmCount(startedAt.UnixMilli())
 	count := func(v machine.View, key paxos.Key, ties []paxos.Tie, valueBytes int) {
 		name := bucket.BucketNameOf(key)
 		keys[name]++
@@ -159,10 +175,12 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 		}
 		if name == bucket.DefaultBucket && slices.ContainsFunc(ties, hasNode) { // unlike a record, a host key is a lock
 			hosts.add(key)
+			singletons.add(key)
 		} else if name == bucket.DefaultBucket {
 			encoded := bucket.TermOf(key)
 			hints.add(encoded)
 			messages.add(encoded)
+			alarms.add(encoded, valueBytes)
 		}
 		for i, tie := range ties {
 			sameNode := func(other paxos.Tie) bool { return other.Node == tie.Node }
@@ -180,7 +198,8 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 		})
 		return scanned
 	})
-	counted := finishCount(messages, s)
+	countedMessages, countedAlarms := finishCount(messages.finish, s), finishCount(alarms.finish, s)
+	locks, moreLocks := singletons.first()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.running)
@@ -188,7 +207,8 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	c.result.usage = stored.result()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
-	c.result.unhosted, c.result.messages = hints.unhosted(hosts), counted
+	c.result.singletons, c.result.moreSingletons = locks, moreLocks
+	c.result.unhosted, c.result.messages, c.result.alarms = hints.unhosted(hosts), countedMessages, countedAlarms
 	syncs := s.Driver.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {
 		c.syncs, c.result.syncTime = syncs, recent.Quantile(0.5)

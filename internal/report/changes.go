@@ -8,6 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ergo-services/ergo/etf"
+
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -31,6 +33,10 @@ type Change struct {
 	KeyText   string `json:"keyText,omitempty" etf:"key_text"`
 	ValueText string `json:"valueText,omitempty" etf:"value_text"`
 	Why       []Part `json:"why" etf:"why"`
+	// Subject and Event describe the change of an internal key, such as that of an alarm. Nodes of
+	// release 0.6 and earlier send neither.
+	Subject string `json:"subject,omitempty" etf:"subject"`
+	Event   []Part `json:"event,omitempty" etf:"event"`
 	// By is the node that proposed the entry, and Rev is the entry's revision.
 	By  string `json:"by" etf:"by"`
 	Rev string `json:"rev" etf:"rev"`
@@ -48,7 +54,11 @@ func ChangesSince(s *bucket.Store, after uint64) ChangeBatch {
 	past, total := s.History(after)
 	n := ChangeBatch{Total: total, Changes: make([]Change, len(past))}
 	for i := range past {
-		n.Changes[i] = changeOf(past[i])
+		c := changeOf(past[i])
+		if subject, event := describeEvent(past[i], c.Why); subject != "" {
+			c.Subject, c.Event = subject, event
+		}
+		n.Changes[i] = c
 	}
 	return n
 }
@@ -148,13 +158,13 @@ func Truncate(text string) (short string, whole bool) {
 	return string(runes[:maxTermRunes]) + "…", false
 }
 
-// TiesOf returns a description of each tie. A pid is formatted as its own node would print it.
+// TiesOf returns a description of each tie.
 func TiesOf(entryTies []paxos.Tie) [][]Part {
 	ties := [][]Part{}
 	add := func(what string, which ...Part) { ties = append(ties, append([]Part{text(what)}, which...)) }
 	pids, nodes, keys, until := bucket.TiedTo(entryTies)
 	for _, p := range pids {
-		add("process ", Part{Term: fmt.Sprintf("<0.%d.%d>", uint32(p.ID), p.ID>>32)}, text(" on "), Part{Node: string(p.Node)})
+		ties = append(ties, describeProcess(p))
 	}
 	for _, n := range nodes {
 		add("node ", Part{Node: n})
@@ -175,6 +185,11 @@ func TiesOf(entryTies []paxos.Tie) [][]Part {
 		add("deadline ", Part{Time: until.UnixMilli()})
 	}
 	return ties
+}
+
+// describeProcess formats a pid as its own node would print it.
+func describeProcess(p etf.Pid) []Part {
+	return []Part{text("process "), {Term: fmt.Sprintf("<0.%d.%d>", uint32(p.ID), p.ID>>32)}, text(" on "), {Node: string(p.Node)}}
 }
 
 func join(before string, middle []Part, after string) []Part {

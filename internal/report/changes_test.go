@@ -58,7 +58,8 @@ func TestTruncateLimitsLengthAndEscapesBidi(t *testing.T) {
 
 func TestBatchSurvivesTermRoundTrip(t *testing.T) {
 	news := ChangeBatch{Total: 7, Changes: []Change{{Kind: "chosen", At: 1 << 42, Bucket: "B", Key: "“k”", Whole: true, Value: "1",
-		Why: []Part{text("while "), {Node: "a@h"}, text(" runs"), {Time: 9}}, By: "a@h", Rev: "7.a@h#1"}, {Kind: "more", Why: []Part{}}}}
+		Why: []Part{text("while "), {Node: "a@h"}, text(" runs"), {Time: 9}}, By: "a@h", Rev: "7.a@h#1",
+		Subject: "name 7", Event: []Part{text("unregistered")}}, {Kind: "more", Why: []Part{}, Event: []Part{}}}}
 	raw, err := term.Encode(news)
 	require.NoError(t, err)
 	var got ChangeBatch

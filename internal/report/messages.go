@@ -2,15 +2,12 @@ package report
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"maps"
 	"math"
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -19,20 +16,13 @@ import (
 // may be on the disk, has its failures and predecessors, so a census reads a bounded number.
 
 const (
-	// maxBacklogs is the number of kinds whose messages a report describes.
+	// maxBacklogs is the number of kinds whose messages, or whose alarms, a report describes.
 	maxBacklogs = 100
 	// maxInspected is the number of a kind's due messages whose values one census reads.
 	maxInspected = 1000
 	// never is the time of an event that is not expected, in Unix milliseconds.
 	never = math.MaxInt64
 )
-
-// replica reads the messages in a member's acceptor.
-type replica interface {
-	has(entitykey.Ticket) bool
-	// value returns nil if the message has ended, is in a transaction, or cannot be read in time.
-	value(entitykey.Ticket) term.Raw
-}
 
 // messageCount counts the messages of each kind during a census. Times are Unix milliseconds.
 type messageCount struct {
@@ -49,7 +39,7 @@ type messageCount struct {
 // kindMessages is the count of one kind.
 type kindMessages struct {
 	pending, due int64
-	oldest       oldestMessages
+	oldest       firstKeys
 }
 
 func newMessageCount(now int64, earlier waits) *messageCount {
@@ -87,20 +77,13 @@ func (c *messageCount) add(key term.Raw) {
 	k.oldest.add(dueAt, key)
 }
 
-// peekMessageKey returns the kind and the time in the key of a message. It decodes no term, because
-// a census calls it under the lock of the state machine.
+// peekMessageKey returns the kind and the time in the key of a message.
 func peekMessageKey(key term.Raw) (kind []byte, at int64, ok bool) {
-	const binaryHeader = 5 // the bytes of the tag and the length field
 	if !entitykey.IsMessageKey(key) {
 		return nil, 0, false
 	}
-	_, rest := firstSegment(key)
-	kind, _, rest = termfmt.LeadingAtom(rest)
-	if kind == nil || len(rest) < binaryHeader+entitykey.PositionBytes ||
-		rest[0] != termfmt.TagBinary || binary.BigEndian.Uint32(rest[1:]) != entitykey.PositionBytes {
-		return nil, 0, false
-	}
-	position, ok := entitykey.ParsePosition(rest[binaryHeader:][:entitykey.PositionBytes])
+	kind, encoded, _ := peekPosition(key, entitykey.PositionBytes)
+	position, ok := entitykey.ParsePosition(encoded)
 	return kind, position.At, ok
 }
 
@@ -108,13 +91,13 @@ func peekMessageKey(key term.Raw) (kind []byte, at int64, ok bool) {
 func (c *messageCount) finish(r replica) backlogs {
 	c.endWaits()
 	for _, k := range c.kinds {
-		slices.SortFunc(k.oldest, compareDue)
+		slices.SortFunc(k.oldest, compareRank)
 	}
 	names := slices.SortedFunc(maps.Keys(c.kinds), func(a, b string) int {
 		x, y := c.kinds[a], c.kinds[b]
 		return cmp.Or(cmp.Compare(x.firstDue(), y.firstDue()), cmp.Compare(y.pending, x.pending), cmp.Compare(a, b))
 	})
-	result := backlogs{countedAt: c.now}
+	result := backlogs{hasWork: len(names) > 0}
 	for _, name := range names[:min(len(names), maxBacklogs)] {
 		result.kinds = append(result.kinds, c.inspect(name, r))
 	}
@@ -137,25 +120,29 @@ func (k *kindMessages) firstDue() int64 {
 	if len(k.oldest) == 0 {
 		return never
 	}
-	return k.oldest[0].dueAt
+	return k.oldest[0].rank
 }
 
 // inspect classifies the oldest messages of a kind by their values.
 func (c *messageCount) inspect(kind string, r replica) backlog {
 	k := c.kinds[kind]
-	b := backlog{Backlog: status.Backlog{Kind: printable(kind), Pending: k.pending, Due: k.due}, dueSince: never, failingSince: never}
+	b := newBacklog(kind)
+	b.Pending, b.Due = k.pending, k.due
 	for _, due := range k.oldest {
 		m, err := readMessage(due.key, r)
 		if errors.Is(err, errNoMessage) {
 			b.Pending, b.Due = b.Pending-1, b.Due-1
 			continue
 		} else if err != nil || m.Failures > 0 {
-			b.Due, b.Failing, b.failingSince = b.Due-1, b.Failing+1, min(b.failingSince, due.dueAt)
+			b.Due, b.Failing = b.Due-1, b.Failing+1
+			b.addFailure(m.ID, failureOf(&m, err), due.rank)
 			continue
 		}
 		w := c.longestWait(&m, r)
 		if w.until <= c.now {
-			b.dueSince = min(b.dueSince, max(due.dueAt, w.until))
+			if since := max(due.rank, w.until); since < b.dueSince {
+				b.dueSince, b.Oldest = since, workItem(m.ID, entitykey.Failure{})
+			}
 			continue
 		}
 		b.Due--
@@ -174,17 +161,27 @@ func readMessage(key term.Raw, r replica) (entitykey.Message, error) {
 	if !isMessage {
 		return entitykey.Message{}, errNoMessage
 	}
-	value := r.value(ticket)
+	value := r.value(key)
 	if value == nil {
 		return entitykey.Message{Ticket: ticket}, nil
 	}
-	return entitykey.ParseMessage(ticket, value)
+	m, err := entitykey.ParseMessage(ticket, value)
+	m.Ticket = ticket
+	return m, err
+}
+
+// failureOf returns the last failure of a result of readMessage.
+func failureOf(m *entitykey.Message, err error) entitykey.Failure {
+	if err != nil {
+		return entitykey.Failure{Error: err.Error()}
+	}
+	return m.LastFailure()
 }
 
 // longestWait returns the wait of m for the pending predecessor that is due last, or zero.
 func (c *messageCount) longestWait(m *entitykey.Message, r replica) (longest wait) {
 	add := func(t entitykey.Ticket) (isPending bool) {
-		if !r.has(t) {
+		if !r.has(t.Key()) {
 			return false
 		}
 		hash := hashOfTicket(t)

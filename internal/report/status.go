@@ -34,6 +34,7 @@ func Of(s *bucket.Store) status.Report {
 		}
 		r.Settings = settings(d.Timing, s.Driver.Limits())
 	})
+	r.Replacement = s.LastReplacement()
 	r.Scrubs, r.Damage = s.Driver.Integrity()
 	r.OwnSettings, r.Room = ownSettings(s.Driver.Limits()), status.RoomOf(s.Driver.Capacity())
 	addConnections(&r, s.Driver.Peers().Transport())
@@ -55,7 +56,9 @@ func Of(s *bucket.Store) status.Report {
 	if r.Member() { // the records of a standby or a former member may be outdated
 		r.Keys, r.Tied, r.Sessions, r.Usage = c.keys, c.tied, c.sessions, c.usage
 		r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
-		r.Unhosted, r.Backlogs = c.unhosted, c.backlogs
+		r.Unhosted, r.Backlogs, r.Alarms = c.unhosted, c.messages.at(c.validAt), c.alarms.at(c.validAt)
+		r.Singletons, r.MoreSingletons = c.singletons.current(s), c.moreSingletons
+		r.DescribesWork, r.Counting = true, c.isCounting
 	}
 	bucket.Shared[unhostedLog](s).update(r.Unhosted, time.Now(), s.Driver.Logger())
 	return r
@@ -66,6 +69,14 @@ func Of(s *bucket.Store) status.Report {
 func Current(s *bucket.Store) status.Report {
 	censusOf(s).refresh(s)
 	return Of(s)
+}
+
+// Membership returns a report with only the configuration and the connections to peers. Unlike Of,
+// it starts no census.
+func Membership(s *bucket.Store) status.Report {
+	r := status.Report{Node: s.Name()}
+	s.Driver.View(func(v machine.View) { addMembership(&r, v) })
+	return r
 }
 
 // addMembership adds the configuration, the state of the local member, and the peers that the state

@@ -81,7 +81,7 @@ func (t *tally) largest() (list []status.Group) {
 	others := status.Group{Keys: t.keys, Bytes: t.bytes}
 	for _, id := range ids[:min(len(ids), maxGroups)] {
 		g := t.groups[id]
-		list = append(list, status.Group{Bucket: printable(id.bucket), Name: printable(id.name), Keys: g.keys, Bytes: g.bytes})
+		list = append(list, status.Group{Bucket: status.Printable(id.bucket), Name: status.Printable(id.name), Keys: g.keys, Bytes: g.bytes})
 		others.Keys -= g.keys
 		others.Bytes -= g.bytes
 	}

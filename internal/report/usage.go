@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
@@ -73,12 +72,4 @@ func cutAtom(terms []byte) (name, rest []byte) {
 	}
 	end := min(2+int(terms[1]), len(terms))
 	return terms[2:end], terms[end:]
-}
-
-// printable quotes a name that needs escapes. Different names stay different, as label values must.
-func printable(name string) string {
-	if quoted := strconv.Quote(name); len(quoted) > len(name)+len(`""`) {
-		return quoted
-	}
-	return name
 }

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -9,6 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
@@ -141,6 +145,10 @@ func shareSingleton(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node, call fun
 		return string(instance.Node) == e.Name, err
 	})
 	require.Len(t, call(instance, "rev"), 3)
+	expect.Eventually(t, "the report for the status page has its node", func() (bool, any) {
+		singletons := report.Of(bucket.OfNode(c.Node(2))).Singletons
+		return slices.Contains(singletons, status.Singleton{Name: "single", Node: e.Name}), singletons
+	})
 
 	standBy()
 	e.Kill()
