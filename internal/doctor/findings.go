@@ -115,6 +115,16 @@ func (d *diagnosis) groupByCluster() {
 	slices.SortStableFunc(d.clusters, func(a, b *cluster) int { return len(b.nodes) - len(a.nodes) })
 }
 
+// largestCluster returns the reporting nodes of the cluster that has the most of them.
+func (f Facts) largestCluster() []*Node {
+	d := &diagnosis{Facts: f}
+	d.groupByCluster()
+	if len(d.clusters) == 0 {
+		return nil
+	}
+	return d.clusters[0].nodes
+}
+
 // add records a finding. Neither text ends with a period.
 func (d *diagnosis) add(l Level, advice, format string, args ...any) {
 	d.findings = append(d.findings, Finding{Level: l, Text: status.OneLine(fmt.Sprintf(format, args...)), Advice: status.OneLine(advice)})

@@ -11,15 +11,21 @@ import (
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
-// Print writes one line for each finding, or a summary line if there are none, followed by a table
-// of the nodes, and one of their scrubs if they have data directories.
+// Print writes one line for each finding and for each result of DiagnoseWork, and a summary line if
+// there are no findings. A table of the nodes follows, one of their scrubs if they have data
+// directories, and the information that is no finding.
 func Print(w io.Writer, f Facts, found []Finding) error {
 	var b strings.Builder
 	for _, x := range found {
 		fmt.Fprintln(&b, x)
 	}
+	verdict := "all is well"
+	for _, x := range DiagnoseWork(f) {
+		fmt.Fprintln(&b, x)
+		verdict = "the store itself is healthy"
+	}
 	if len(found) == 0 {
-		fmt.Fprintln(&b, healthySummary(f))
+		fmt.Fprintf(&b, "%s: %s\n", verdict, healthySummary(f))
 	}
 	b.WriteByte('\n')
 	t := tabwriter.NewWriter(&b, 0, 8, 2, ' ', 0)
@@ -33,8 +39,23 @@ func Print(w io.Writer, f Facts, found []Finding) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
+	printInformation(&b, f)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// printInformation writes the lines that are no findings, after an empty line, if there are any.
+func printInformation(w io.Writer, f Facts) {
+	var lines []string
+	if r := f.LastReplacement(); r.Exists() {
+		lines = append(lines, describeReplacement(r))
+	}
+	if line := describeOldCensus(f); line != "" {
+		lines = append(lines, line)
+	}
+	if len(lines) > 0 {
+		fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
+	}
 }
 
 // printScrubs writes the table of the nodes that scrub, after an empty line, if there are any.
@@ -57,7 +78,7 @@ func printScrubs(w io.Writer, f Facts) {
 	}
 }
 
-// healthySummary returns the summary line for a cluster without findings.
+// healthySummary counts the nodes of a cluster without findings.
 func healthySummary(f Facts) string {
 	nodes, size, states := 0, 0, make(map[string]int)
 	for i := range f.Nodes {
@@ -67,7 +88,7 @@ func healthySummary(f Facts) string {
 			states[State(r)]++
 		}
 	}
-	line := fmt.Sprintf("all is well: %s, a quorum of %s", plural(nodes, "node"), plural(size, "seat"))
+	line := fmt.Sprintf("%s, a quorum of %s", plural(nodes, "node"), plural(size, "seat"))
 	add := func(n int, noun string) {
 		if n > 0 {
 			line += ", " + plural(n, noun)
@@ -150,7 +171,8 @@ func formatOffset(n *Node) string {
 	return fmt.Sprintf("%+.2fs", n.Ahead.Seconds())
 }
 
-// PrintJSON writes the findings and the facts as one JSON object.
+// PrintJSON writes the findings, the stuck work, the last replacement and the facts as one JSON
+// object.
 func PrintJSON(w io.Writer, f Facts, found []Finding) error {
 	if found == nil {
 		found = []Finding{}
@@ -158,7 +180,9 @@ func PrintJSON(w io.Writer, f Facts, found []Finding) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(struct {
-		Findings []Finding `json:"findings"`
+		Findings    []Finding          `json:"findings"`
+		Work        []WorkFinding      `json:"work"`
+		Replacement status.Replacement `json:"replacement,omitzero"`
 		Facts
-	}{found, f})
+	}{found, append([]WorkFinding{}, DiagnoseWork(f)...), f.LastReplacement(), f})
 }
