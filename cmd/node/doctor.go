@@ -16,7 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
 	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/typed"
 )
 
@@ -34,13 +34,17 @@ const recheckDelay = 1500 * time.Millisecond
 var numberedNode = regexp.MustCompile(`^node[0-9]+@`)
 
 const doctorHelp = `Diagnoses a cluster without joining it, and prints each problem with advice. It starts from the given nodes
-(NUMBER, NODE or NODE:PORT), or by default from the nodes named nodeNUMBER on HOST, and discovers the others from them.
+(NUMBER, NODE or NODE:PORT) or those of --at, or by default from the nodes named nodeNUMBER on HOST, and discovers the
+others from them. Each given node must respond, whereas one node of --at is enough.
 
 The findings come first, the most severe at the top, and then a table of the nodes. LINKS counts a node's connections to
 other store nodes, RECORDS the keys that it stores, and CLOCK is its offset from the clock of this machine. RECORDS may
 differ briefly between healthy members, because a write needs only a quorum. A second table has the scrubs of the data
 directories: INCIDENTS counts the occasions within 30 days on which damage was found, REPAIRED the records that were
-repaired since the node's start, and UNREPAIRED the others.
+repaired since the node's start, and UNREPAIRED the others. The last replacement of a member follows, if there was one.
+
+The doctor also warns of stuck work: alarms and messages of entities that keep failing or are overdue, and kinds without
+a host. These warnings change neither the exit status nor --wait. With --json they are in the list "work".
 
 The exit status is 0 if there are no findings, 1 if there are findings, and 2 if the cluster could not be
 examined. With --wait it is also 0 if no finding blocks a rolling restart; differing versions, for example, do not.
@@ -52,17 +56,21 @@ func doctorCommand(s *session) *cobra.Command {
 	var d doctorOptions
 	c := &cobra.Command{
 		Use: "doctor [NODE...]", Short: "diagnose a cluster and suggest remedies", Long: doctorHelp, GroupID: groupNodes,
-		RunE: func(c *cobra.Command, nodes []string) error {
-			names, err := parseNodes(s.cfg, nodes)
-			if err != nil {
+		Args: func(*cobra.Command, []string) error { // runs before the flags are set from the environment
+			d.nodes.isAtFromEnv = len(d.nodes.at) == 0
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := d.nodes.parse(s.cfg, args); err != nil {
 				return err
 			}
 			if s.shell {
-				return d.runInSubprocess(c.Context(), s, names)
+				return d.runInSubprocess(c.Context(), s)
 			}
-			return d.run(c.Context(), *s.cfg, names)
+			return d.run(c.Context(), *s.cfg)
 		},
 	}
+	addAtFlag(c, &d.nodes.at)
 	c.Flags().BoolVar(&d.wait, "wait", false, "wait until it is safe to restart the next node")
 	c.Flags().BoolVar(&d.json, "json", false, "print the findings and the underlying facts as JSON")
 	config.Duration(c.Flags(), &d.stepTimeout, "patience", defaultStepTimeout, "wait up to `TIME` for each step of probing a node")
@@ -84,20 +92,21 @@ func parseNodes(cfg *config.Config, nodes []string) (names []string, err error) 
 
 // doctorOptions are the flags of the doctor command.
 type doctorOptions struct {
+	nodes       doctorNodes
 	json, wait  bool
 	stepTimeout time.Duration
 }
 
 // run examines the cluster and prints the findings. With --wait it first repeats the examination
 // until nothing blocks a restart.
-func (d doctorOptions) run(ctx context.Context, cfg config.Config, nodes []string) error {
+func (d doctorOptions) run(ctx context.Context, cfg config.Config) error {
 	var facts doctor.Facts
 	var found []doctor.Finding
 	err := loadCookie(&cfg)
 	began := time.Now()
 	for printed := ""; err == nil; {
 		waited := time.Since(began)
-		facts, found, err = examine(ctx, cfg, nodes, d.stepTimeout)
+		facts, found, err = d.examine(ctx, cfg, printed == "") // later requests find the census that it has started
 		// A node may not have detected a bad edit or a missed write from just before this command.
 		why := cmp.Or(restartBlocker(found, err), facts.UnreadFile(waited), facts.UncomparedCopy(waited))
 		if !d.wait || why == "" || err != nil && !errors.Is(err, errNoNode) {
@@ -149,16 +158,19 @@ const defaultStepTimeout = 5 * time.Second
 // runInSubprocess runs "paxoskv doctor" on behalf of a shell. The doctor starts its own ergo node,
 // and a process can have only one, because the ergo runtime uses global variables. A script
 // receives the findings without the table.
-func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []string) error {
+func (d doctorOptions) runInSubprocess(ctx context.Context, s *session) error {
 	self, err := os.Executable()
-	if err == nil && len(nodes) == 0 {
-		nodes, err = s.targets(ctx)
+	if err == nil && d.nodes.isEmpty() {
+		d.nodes.named, err = s.targets(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	args := []string{"doctor", "--patience", d.stepTimeout.String(), fmt.Sprint("--json=", d.json), fmt.Sprint("--wait=", d.wait)}
-	c := exec.CommandContext(ctx, self, append(args, nodes...)...)
+	if len(d.nodes.at) > 0 {
+		args = append(args, "--at", strings.Join(d.nodes.at, ","))
+	}
+	c := exec.CommandContext(ctx, self, append(args, d.nodes.named...)...)
 	c.Args[0] = os.Args[0] // for the name in its messages
 	c.Env = s.cfg.Env()
 	var errs strings.Builder
@@ -187,34 +199,27 @@ func (d doctorOptions) runInSubprocess(ctx context.Context, s *session, nodes []
 	return nil
 }
 
-// examine probes the cluster and diagnoses it. If there are findings, it repeats that after
-// recheckDelay and returns the second result.
-func examine(ctx context.Context, cfg config.Config, nodes []string, stepTimeout time.Duration) (facts doctor.Facts, found []doctor.Finding, err error) {
-	options, err := clientOptions(&cfg, stepTimeout)
+// examine probes the cluster and diagnoses it. If there is stuck work, and again if there are
+// findings, it repeats that after recheckDelay. It returns the last result.
+func (d doctorOptions) examine(ctx context.Context, cfg config.Config, awaitCensus bool) (facts doctor.Facts, found []doctor.Finding, err error) {
+	options, err := clientOptions(&cfg, d.stepTimeout)
 	if err != nil {
 		return facts, nil, err
 	}
-	check := func() error {
-		o := probe.Options{Options: options, Nodes: nodes, Ports: cfg.Ports}
-		if len(nodes) == 0 {
-			o.Registered = true
-			o.Nodes, err = registeredNodes(ctx, cfg.Host, `as in "`+progname.Name+` doctor NODE"`)
-			if err != nil {
-				return err
-			}
+	checkAfter := func(delay time.Duration) {
+		if !sleep.For(ctx, delay) {
+			err = ctx.Err()
+			return
 		}
-		facts, err = probe.Look(ctx, o)
+		facts, err = d.nodes.look(ctx, cfg.Host, probe.Options{Options: options, Ports: cfg.Ports, AwaitCensus: awaitCensus})
 		found = doctor.Diagnose(facts)
-		return err
 	}
-	if err := check(); err != nil || len(found) == 0 {
-		return facts, found, err
+	checkAfter(0)
+	if err == nil && len(found) == 0 && !d.wait && len(doctor.DiagnoseWork(facts)) > 0 {
+		checkAfter(recheckDelay)
 	}
-	select {
-	case <-time.After(recheckDelay):
-	case <-ctx.Done():
-		return facts, nil, ctx.Err()
+	if err == nil && len(found) > 0 {
+		checkAfter(recheckDelay)
 	}
-	err = check()
 	return facts, found, err
 }

@@ -107,7 +107,7 @@ func rootCommand() *cobra.Command {
 	root.SetCompletionCommandGroupID(groupMore)
 	s := &session{cfg: cfg, out: os.Stdout, errs: os.Stderr}
 	s.targets = func(ctx context.Context) ([]string, error) {
-		return registeredNodes(ctx, cfg.Host, "with --at NODE or "+config.EnvOf("at"))
+		return registeredNodes(ctx, cfg.Host)
 	}
 	root.AddCommand(localCommand(cfg), renameCommand(), tokenCommand(), backupCommand(s), restoreCommand(s), lockCommand(s))
 	root.AddCommand(s.commands()...)

@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -197,15 +198,19 @@ func TestUnnumberedNodesAreListedInError(t *testing.T) {
 	for said.Scan() && !strings.Contains(said.Text(), "[quorum:yes]") {
 		t.Log(said.Text())
 	}
-	for command, want := range map[string]string{
-		"doctor": progname.Base + ` doctor NODE`,
-		"keys":   "--at NODE or PAXOSKV_AT",
-	} {
+	for _, command := range []string{"doctor", "keys"} {
 		asks := program(t, command)
 		asks.Env = cmd.Env
 		_, errs, _ := runProgram(t, asks, "")
 		require.Contains(t, errs, "db@127.0.0.1")
-		require.Contains(t, errs, want)
+		require.Contains(t, errs, "--at NODE or PAXOSKV_AT")
+	}
+	for at, args := range map[string][]string{"gone@127.0.0.1,db@127.0.0.1": {"doctor"}, "gone@127.0.0.1": {"doctor", "db@127.0.0.1"}} {
+		asks := program(t, args...)
+		asks.Env = append(slices.Clone(cmd.Env), "PAXOSKV_AT="+at)
+		out, errs, status := runProgram(t, asks, "")
+		require.Equal(t, statusOK, status, out+errs)
+		require.NotContains(t, out, "gone")
 	}
 }
 

@@ -42,10 +42,15 @@ func (s *session) newRemoteCommand(form string, columns ...string) *remoteComman
 func (a *remoteCommand) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
-	f.Func("at", "use the first of `NODE,...` that responds (default the numbered nodes on HOST)",
-		func(s string) error { a.at = append(a.at, typed.List(s)...); return nil })
+	addAtFlag(c, &a.at)
 	config.Duration(f, &a.Timeout, "timeout", cmp.Or(a.Timeout, 5*time.Second), "wait up to `TIME` for a quorum and a reply")
 	a.print.addFlags(c)
+}
+
+// addAtFlag defines --at, which appends to nodes.
+func addAtFlag(c *cobra.Command, nodes *[]string) {
+	c.Flags().Func("at", "use the first of `NODE,...` that responds (default the numbered nodes on HOST)",
+		func(s string) error { *nodes = append(*nodes, typed.List(s)...); return nil })
 }
 
 // addBucketFlag defines --bucket.
@@ -119,9 +124,9 @@ func (a *remoteCommand) startClient(ctx context.Context) (err error) {
 var errNoNode = errors.New("no node found")
 
 // registeredNodes returns the numbered nodes that are registered with EPMD on host. If there are
-// none, it retries for remote.RestartGrace. how explains, for the error message, how to specify a
-// node.
-func registeredNodes(ctx context.Context, host, how string) (nodes []string, err error) {
+// none, it retries for remote.RestartGrace.
+func registeredNodes(ctx context.Context, host string) (nodes []string, err error) {
+	how := "with --at NODE or " + config.EnvOf("at")
 	var others []string
 	for began := time.Now(); ; time.Sleep(remote.RetryDelay / 5) {
 		var entries []epmd.Entry

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/paxoskv/paxoskv/cmd/node/client"
 	"github.com/paxoskv/paxoskv/dist/epmd"
@@ -31,6 +32,9 @@ type Options struct {
 	Ports map[string]int
 	// Addresses maps node names to addresses that other nodes have reported.
 	Addresses map[string]string
+	// AwaitCensus makes the probe wait, for up to Patience, until the members have counted their
+	// keys.
+	AwaitCensus bool
 }
 
 // maxNodes bounds the number of nodes in one probe, so that a faulty report cannot make it endless.
@@ -41,7 +45,8 @@ const maxNameAttempts = 32
 
 // prober is the state of one probe.
 type prober struct {
-	o Options
+	o     Options
+	began time.Time
 	*client.Client
 
 	mu      sync.Mutex
@@ -65,7 +70,8 @@ func Look(ctx context.Context, o Options) (doctor.Facts, error) {
 
 // lookOnce probes the nodes from one client.
 func lookOnce(ctx context.Context, o Options) (doctor.Facts, error) {
-	p := &prober{o: o, nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery), addresses: make(map[string]string)}
+	p := &prober{o: o, began: time.Now(), nodes: make(map[string]*doctor.Node), mappers: make(map[string]*epmdQuery),
+		addresses: make(map[string]string)}
 	maps.Copy(p.addresses, o.Addresses)
 	var err error
 	p.Client, err = client.Start(ctx, o.Options)
@@ -78,6 +84,9 @@ func lookOnce(ctx context.Context, o Options) (doctor.Facts, error) {
 	}
 	for names := p.unvisited(); len(names) > 0; names = p.unvisited() {
 		p.visit(ctx, names)
+	}
+	if o.AwaitCensus {
+		p.awaitCensuses(ctx)
 	}
 	if err := ctx.Err(); err != nil {
 		return doctor.Facts{}, err

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 
+	"github.com/ergo-services/ergo/etf"
+	"github.com/ergo-services/ergo/gen"
 	ergo "github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
 
@@ -13,7 +15,9 @@ import (
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -34,6 +38,11 @@ var clientOptions = client.Options{Host: "127.0.0.1", Cookie: "secret", Patience
 
 // startNode starts a node without a store.
 func startNode(t *testing.T, name string) *dist.Wire {
+	wire, _ := startErgo(t, name)
+	return wire
+}
+
+func startErgo(t *testing.T, name string) (*dist.Wire, ergo.Node) {
 	wire, node, err := dist.Start(t.Context(), name,
 		ergo.Options{System: ergo.System{DisableAnonMetrics: true}},
 		dist.Options{Cookie: "secret", Listen: "127.0.0.1:0", EPMD: dist.EPMD{Off: true},
@@ -41,7 +50,7 @@ func startNode(t *testing.T, name string) *dist.Wire {
 	require.NoError(t, err)
 	t.Cleanup(wire.Stop)
 	t.Cleanup(node.Stop)
-	return wire
+	return wire, node
 }
 
 // Another client holds one of two names, so every second probe begins with a name that is taken.
@@ -104,4 +113,28 @@ func TestLookCorrectsOnlyRegisteredNames(t *testing.T) {
 	found := lookAtOne(t, o)
 	require.Equal(t, actual, found.Name)
 	require.Equal(t, doctor.NoStore, found.Reach, found.Why)
+}
+
+// countingMember replies with the reports of a member whose census ends before the third.
+type countingMember struct {
+	gen.Server
+	requests int
+}
+
+func (m *countingMember) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, _ etf.Term) (etf.Term, gen.ServerStatus) {
+	m.requests++
+	report, err := term.Encode(status.Report{Node: p.NodeName(), Incarnation: 1, Seats: []status.Seat{{Node: p.NodeName(), Incarnation: 1}},
+		OwnSettings: []status.Number{{Name: "limit stored"}}, Usage: status.Census{Counted: m.requests >= 3}})
+	return term.Raw(report), err
+}
+
+func TestLookAwaitsTheCensusOnRequest(t *testing.T) {
+	const name = "node1@127.0.0.1"
+	wire, node := startErgo(t, name)
+	_, err := node.Spawn(driver.ClusterName, gen.ProcessOptions{}, &countingMember{})
+	require.NoError(t, err)
+	o := Options{Options: clientOptions, Nodes: []string{name}, Ports: map[string]int{name: int(wire.Port())}}
+	require.False(t, lookAtOne(t, o).Report.Usage.Counted)
+	o.AwaitCensus = true
+	require.True(t, lookAtOne(t, o).Report.Usage.Counted)
 }

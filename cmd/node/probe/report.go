@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -9,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/internal/status"
 )
 
@@ -18,6 +20,36 @@ const storeGrace = time.Second
 
 // diskPollInterval is the delay between requests to a node that is probing its disk.
 const diskPollInterval = 20 * time.Millisecond
+
+// censusPollInterval is the delay between requests to a member that is counting its keys.
+const censusPollInterval = 50 * time.Millisecond
+
+// awaitCensuses waits for the censuses that the first requests have started.
+func (p *prober) awaitCensuses(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, p.o.Patience)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, n := range p.nodes {
+		if n.Report != nil {
+			all.Go(func() { p.awaitCensus(ctx, n) })
+		}
+	}
+	all.Wait()
+}
+
+// awaitCensus updates the report of a node until it has a recent census. After a request without a
+// reply, the node keeps its previous report.
+func (p *prober) awaitCensus(ctx context.Context, n *doctor.Node) {
+	for doctor.AwaitsCensus(n.Report, time.Since(p.began)) && sleep.For(ctx, censusPollInterval) {
+		next := *n
+		next.Report = nil
+		p.fetchReport(ctx, &next)
+		if next.Report == nil {
+			return
+		}
+		*n = next
+	}
+}
 
 // fetchReport requests the report of a connected node, and repeats until its disk is known to work
 // or to be stalled.
