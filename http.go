@@ -12,6 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/web/page"
 )
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so
@@ -69,7 +70,7 @@ func Traces(p trace.TracerProvider) StartOption {
 // /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json
 // describes. The handler is read-only and does no authentication: add your own if others can reach
 // it. To mount it under a prefix, use http.StripPrefix. It serves no Go profiles: add
-// net/http/pprof to your own server.
+// net/http/pprof to your own server. The charts of the page begin with this call.
 func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 
 // WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access
@@ -77,6 +78,7 @@ func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
 // check if others can reach the handler, and let it pass the Authorization header on.
 // docs/reference/http.md describes the requests. Give the server [HTTPConnContext].
 func (s *Store) WritableHandler(token string) http.Handler {
+	s.recordHistory()
 	var mu sync.Mutex
 	var last *bucket.Store
 	var handler http.Handler
@@ -99,6 +101,21 @@ func (s *Store) WritableHandler(token string) http.Handler {
 		}
 		web.WriteError(w, r, fmt.Errorf("%w: %s", ErrClosed, s.describeMissing()))
 	})
+}
+
+// recordHistory starts the charts of the status page. For Default it also does so for a store that
+// starts later, or restarts.
+func (s *Store) recordHistory() {
+	if s.on == nil {
+		bucket.OnEachLoad(func(loaded *bucket.Store) {
+			if loaded == defaultStore.resolve() {
+				page.Record(loaded)
+			}
+		})
+	}
+	if on := s.resolve(); on != nil {
+		page.Record(on)
+	}
 }
 
 // HTTPConnContext is for the field ConnContext of an http.Server that serves [Store.Handler] or

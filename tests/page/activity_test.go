@@ -61,7 +61,7 @@ func TestStatusPageShowsProblemsOfEntities(t *testing.T) {
 		require.ErrorIs(t, err, entity.ErrFailed)
 	}
 	b.shows("#kinds .problem", "20 failures", "1 stranded", "in check_out on node1", `id "`+markup+`\xff\u202e\nwww`)
-	b.shows("#findings .warning", "blocks an entity of carts", "requests to orders have failed", "some entities of stocks")
+	b.shows("#findings .warning", "blocks an entity of carts", "callbacks of orders have failed", "some entities of stocks")
 	b.is("document.body.dataset.level === 'warning' && !document.body.textContent.includes('All is well')")
 	b.is("typeof pwned === 'undefined' && !document.querySelector('img')")
 	b.is(idStaysSelected)

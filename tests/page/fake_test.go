@@ -80,7 +80,9 @@ func state(nodes []string) object {
 		"clients": []object{{"name": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "connections": 2, "tied": 123456},
 			{"name": "mail@10.0.3.18", "connections": 1, "tied": 0}}, "moreClients": 1234,
 		"kinds": kinds(nodes), "moreHosts": 1234,
-		"buckets": []object{{"name": "PaxosKV", "value": 2}, {"name": "a_bucket_with_a_long_name", "value": 1234567}},
+		"singletons": []object{{"name": hard[0], "node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal"}}, "moreSingletons": 1234,
+		"replacement": object{"epoch": 2, "old": []string{"kv@ip-10-0-103-18.eu-central-1.compute.internal"}, "new": nodes[:1], "at": ago(time.Hour)},
+		"buckets":     []object{{"name": "PaxosKV", "value": 2}, {"name": "a_bucket_with_a_long_name", "value": 1234567}},
 		"findings": []object{{"level": "warning", "text": lost + " is not running: connection refused at 10.0.3.17:9100; it is a member",
 			"advice": "Start " + lost + " again under the same name"}},
 		"bounds": []int{10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000, 50000, 100000, 1000000, 10000000}}
@@ -94,12 +96,14 @@ func state(nodes []string) object {
 // kinds has one kind with every problem, and one whose activity is unknown.
 func kinds(nodes []string) []object {
 	large, unknown := object{"value": 1234567, "partial": true}, object{"value": 0, "partial": true}
+	stuck := object{"pending": 12345678, "overdue": 1234567, "overdueMs": 90000, "failing": 1000, "failingMs": 90000,
+		"oldest": object{"id": hard[0]}, "failed": object{"id": hard[1], "error": hard[0], "failures": 1234, "node": nodes[0]}}
 	return []object{
 		{"name": "Elixir.Shop.Checkout.AbandonedCartReminder", "hosts": []object{{"node": nodes[0]}, {"node": nodes[1], "draining": true, "unknown": true}},
 			"running": large, "requests": large, "failed": large, "failures": 12345678, "recentFailures": 1234567, "stranded": 12345,
-			"messages": object{"pending": 12345678, "late": 1234567, "lateMs": 90000, "failing": 1000, "failingMs": 90000},
-			"oldest":   object{"id": hard[0], "method": "send_the_second_reminder", "node": nodes[0], "ageMs": 35000}},
-		{"name": "accounts", "more": 30, "messages": object{}, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "unknown": true}},
+			"messages": stuck, "alarms": stuck,
+			"oldest": object{"id": hard[0], "method": "send_the_second_reminder", "node": nodes[0], "ageMs": 35000}},
+		{"name": "accounts", "more": 30, "messages": object{}, "alarms": object{}, "hosts": []object{{"node": "shop_production@ip-10-0-103-17.eu-central-1.compute.internal", "unknown": true}},
 			"running": unknown, "requests": unknown, "failed": unknown},
 	}
 }

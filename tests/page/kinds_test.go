@@ -105,7 +105,7 @@ func TestStatusPageShowsKindWithoutHost(t *testing.T) {
 
 	b := openPageOf(t, c.Store(0))
 	b.shows("#kinds tbody", "orders", "1 stranded", "no hosts")
-	b.shows("#findings", "some entities of orders")
+	b.shows("#findings", "orders has no host")
 	b.picture("unhosted.png")
 
 	supervise(t, c, 0, entity.Kind{Name: "orders", Actor: &broken{}}.Host())
@@ -114,7 +114,7 @@ func TestStatusPageShowsKindWithoutHost(t *testing.T) {
 	require.Empty(t, b.console())
 }
 
-func TestStatusPageShowsFailingAndLateMessages(t *testing.T) {
+func TestStatusPageShowsFailingAndOverdueMessages(t *testing.T) {
 	parts.Need(t, parts.Chromium)
 	t.Parallel()
 	c := apptest.Cluster(t, 1)
@@ -133,9 +133,9 @@ func TestStatusPageShowsFailingAndLateMessages(t *testing.T) {
 
 	b := openPageOf(t, c.Store(0))
 	require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1280, 800)))
-	b.shows("#kinds tbody", "1 failing message, due for 2 h"+"on node0; 2 pending messages",
-		"2 late messages, due for up to 3 h"+"no hosts; 2 pending messages")
-	b.shows("#findings", "to accounts fail", "to <img src=x> are late")
+	b.shows("#kinds tbody", "1 failing message, due for 2 h"+`id ""`+"4 failures"+"on node0; 2 pending messages",
+		"2 overdue messages, due for up to 3 h"+`id ""`+"no hosts; 2 pending messages")
+	b.shows("#findings", "to accounts keep failing", "<img src=x> has no host")
 	b.picture("messages.png")
 
 	require.NoError(t, c.Store(0).DeleteKey(apptest.Context(t), failing))

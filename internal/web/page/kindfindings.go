@@ -12,7 +12,8 @@ import (
 // maxNamedKinds is the number of kinds that one finding names.
 const maxNamedKinds = 3
 
-// kindProblem is a condition of a kind that causes a warning.
+// kindProblem is a condition of a kind that causes a warning. Only its hosts report it, so the
+// doctor lacks it.
 type kindProblem struct {
 	affects func(kind) bool
 	// format takes the names of the kinds. It has no figure that changes, because a screen reader
@@ -27,33 +28,30 @@ var kindProblems = []kindProblem{
 		advice:  "Find what the callback waits for, or discard the entity with --delete --force: docs/operating/entity-problems.md#stuck-callbacks",
 	},
 	{
-		affects: func(k kind) bool { return k.RecentFailures > 0 },
-		format:  "requests to %s have failed recently",
-		advice:  "The logs of the hosts have the ids and causes: docs/operating/entity-problems.md#failing-handlers",
+		affects: func(k kind) bool {
+			return k.RecentFailures > 0 && !k.Alarms.keepsFailing() && !k.Messages.keepsFailing()
+		},
+		format: "callbacks of %s have failed recently",
+		advice: "The logs of the hosts have the ids and causes: docs/operating/entity-problems.md#failing-handlers",
 	},
 	{
-		affects: func(k kind) bool { return k.Stranded > 0 },
+		affects: func(k kind) bool { return k.Stranded > 0 && len(k.Hosts) > 0 },
 		format:  "no host can run some entities of %s",
 		advice:  "Start a host with the version of their state and the alarm handler: docs/operating/entity-problems.md#stranded-entities",
-	},
-	{
-		affects: func(k kind) bool { return k.Messages.Failing > 0 },
-		format:  "messages to %s fail, and are repeated",
-		advice:  "paxoskv entity KIND --messages prints their errors: docs/operating/entity-problems.md#failing-messages",
-	},
-	{
-		affects: func(k kind) bool { return k.Messages.Late > 0 },
-		format:  "messages to %s are late",
-		advice:  "Check that the kind has a repeatable host that keeps up: docs/operating/entity-problems.md#late-messages",
 	},
 }
 
 func (k kind) hasProblem() bool {
-	return slices.ContainsFunc(kindProblems, func(p kindProblem) bool { return p.affects(k) })
+	return k.Stranded > 0 || k.Alarms.hasProblem() || k.Messages.hasProblem() ||
+		slices.ContainsFunc(kindProblems, func(p kindProblem) bool { return p.affects(k) })
 }
 
-// withKindFindings adds a warning for each problem that some kind has, in order of severity.
-func withKindFindings(findings []doctor.Finding, kinds []kind) []doctor.Finding {
+// withKindFindings adds the doctor's findings about stuck work, and a warning for each other
+// problem that some kind has. The result is in order of severity.
+func withKindFindings(findings []doctor.Finding, stuck []doctor.WorkFinding, kinds []kind) []doctor.Finding {
+	for _, w := range stuck {
+		findings = append(findings, w.Finding)
+	}
 	for _, p := range kindProblems {
 		var names []string
 		for _, k := range kinds {

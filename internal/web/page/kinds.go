@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/report"
 	"github.com/paxoskv/paxoskv/internal/status"
@@ -17,8 +18,6 @@ const (
 	maxKindHosts = 12
 	// longCallback is the age from which it shows a callback. Hosts log one at the same age.
 	longCallback = 5 * time.Second
-	// lateMessage is the age from which a due message causes a warning, as in the alert rules.
-	lateMessage = time.Minute
 )
 
 // kind is a kind of entities with its hosts, and the sums of their activity.
@@ -28,7 +27,7 @@ type kind struct {
 	// More is the number of hosts that are not listed.
 	More    int `json:"more"`
 	Running sum `json:"running"`
-	// Requests and Failed are rates per second.
+	// Requests and Failed are rates per second. They count calls, casts, messages and alarms.
 	Requests sum `json:"requests"`
 	Failed   sum `json:"failed"`
 	// Failures counts from the start of each host, and RecentFailures within failureRetention.
@@ -36,26 +35,9 @@ type kind struct {
 	RecentFailures uint64 `json:"recentFailures"`
 	Stranded       int64  `json:"stranded"`
 	// Oldest is the oldest running callback, if it is long.
-	Oldest *callback `json:"oldest"`
-	// Messages describes the pending messages to the kind.
-	Messages messages `json:"messages"`
-}
-
-type messages struct {
-	Pending int64 `json:"pending"`
-	// Late is the number of due messages if the oldest has the age lateMessage, and otherwise 0.
-	Late      int64 `json:"late"`
-	LateMs    int64 `json:"lateMs"`
-	Failing   int64 `json:"failing"`
-	FailingMs int64 `json:"failingMs"`
-}
-
-func messagesOf(b status.Backlog) messages {
-	m := messages{Pending: b.Pending, Failing: b.Failing, FailingMs: b.FailingAge}
-	if b.DueAge >= lateMessage.Milliseconds() {
-		m.Late, m.LateMs = b.Due, b.DueAge
-	}
-	return m
+	Oldest   *callback `json:"oldest"`
+	Alarms   work      `json:"alarms"`
+	Messages work      `json:"messages"`
 }
 
 // sum is a total over the hosts of a kind.
@@ -81,9 +63,9 @@ type callback struct {
 	AgeMs  int64  `json:"ageMs"`
 }
 
-// addKinds adds the kinds of a report and their findings. Kinds with a problem come first, so that
-// maxKinds does not hide them.
-func (v *view) addKinds(r *status.Report, a activity) {
+// addKinds adds the kinds of a report, the doctor's findings about them, and those that only their
+// activity shows. Kinds with a problem come first, so that maxKinds does not hide them.
+func (v *view) addKinds(r *status.Report, a activity, stuck []doctor.WorkFinding) {
 	var unwell, others []kind
 	v.MoreHosts, v.PartialActivity = r.MoreEntityHosts, r.MoreEntityHosts > 0
 	for _, k := range allKinds(r, a) {
@@ -94,7 +76,7 @@ func (v *view) addKinds(r *status.Report, a activity) {
 			others = append(others, k)
 		}
 	}
-	v.Findings = withKindFindings(v.Findings, unwell)
+	v.Findings = withKindFindings(v.Findings, stuck, unwell)
 	v.Kinds = []kind{}
 	for _, k := range slices.Concat(unwell, others) {
 		if len(v.Kinds) < maxKinds {
@@ -111,13 +93,18 @@ func allKinds(r *status.Report, a activity) (kinds []kind) {
 		kinds = append(kinds, kind{Name: printable(u.Name), Hosts: []host{}, Stranded: u.Value})
 	}
 	kinds = append(kinds, kindsOf(r.EntityHosts, a)...)
-	for _, b := range r.Backlogs {
-		name := printable(b.Kind)
-		if i := slices.IndexFunc(kinds, func(k kind) bool { return k.isNamed(name) }); i >= 0 {
-			kinds[i].Messages = messagesOf(b)
-		} else {
-			kinds = append(kinds, kind{Name: name, Hosts: []host{}, Messages: messagesOf(b)})
+	named := func(name string) *kind {
+		i := slices.IndexFunc(kinds, func(k kind) bool { return k.isNamed(printable(name)) })
+		if i < 0 {
+			i, kinds = len(kinds), append(kinds, kind{Name: printable(name), Hosts: []host{}})
 		}
+		return &kinds[i]
+	}
+	for _, b := range r.Backlogs {
+		named(b.Kind).Messages = workOf(b)
+	}
+	for _, b := range r.Alarms {
+		named(b.Kind).Alarms = workOf(b)
 	}
 	return kinds
 }

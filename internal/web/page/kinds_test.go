@@ -19,7 +19,7 @@ func TestKindsAreBoundedAndCountAllHosts(t *testing.T) {
 	}
 	r.EntityHosts[1].State = "draining"
 	var v view
-	v.addKinds(&r, activity{})
+	v.addKinds(&r, activity{}, nil)
 	kinds := v.Kinds
 	require.Len(t, kinds, maxKinds)
 	require.Equal(t, 7+2*(maxKindHosts+3), v.MoreHosts)
@@ -46,7 +46,7 @@ func TestKindsWithProblemsComeFirstAndCauseWarnings(t *testing.T) {
 			{"k31", "b"}: replied(status.KindActivity{Stranded: 27}),
 		},
 		recentFailures: map[string]uint64{"k32": 1, "k33": 1, "k34": 1, "k35": 1},
-	})
+	}, nil)
 	require.Equal(t, &callback{ID: `"\xff\u202e"`, Method: `pay\x{A}`, Node: "a", AgeMs: 9000}, v.Kinds[0].Oldest)
 	require.EqualValues(t, 27, v.Kinds[1].Stranded, "a node with two host keys counts once")
 	require.True(t, v.PartialActivity)
@@ -57,36 +57,34 @@ func TestKindsWithProblemsComeFirstAndCauseWarnings(t *testing.T) {
 	require.Equal(t, []string{
 		"critical",
 		"a long callback blocks an entity of k30",
-		"requests to k32, k33, k34 and others have failed recently",
+		"callbacks of k32, k33, k34 and others have failed recently",
 		"no host can run some entities of k31",
 		"notice",
 	}, texts)
 }
 
-func TestUnhostedKindCausesWarning(t *testing.T) {
+func TestUnhostedKindHasOnlyTheDoctorsWarning(t *testing.T) {
 	var v view
-	v.addKinds(&status.Report{Unhosted: []status.Number{{Name: "orders", Value: 27}}}, activity{})
+	stuck := doctor.Finding{Level: doctor.Warning, Text: "no host"}
+	v.addKinds(&status.Report{Unhosted: []status.Number{{Name: "orders", Value: 27}}}, activity{}, []doctor.WorkFinding{{Finding: stuck}})
 	require.Equal(t, []kind{{Name: "orders", Hosts: []host{}, Stranded: 27}}, v.Kinds)
-	require.Len(t, v.Findings, 1)
-	require.Equal(t, "no host can run some entities of orders", v.Findings[0].Text)
+	require.Equal(t, []doctor.Finding{stuck}, v.Findings)
 }
 
-func TestOnlyFailingAndLateMessagesCauseWarnings(t *testing.T) {
-	late := lateMessage.Milliseconds()
+func TestKindsWithFailingOrOverdueWorkComeFirst(t *testing.T) {
+	late, failed := doctor.OverdueAge.Milliseconds(), status.WorkItem{ID: `"d"`, Failures: status.PersistentFailures}
 	var v view
 	v.addKinds(&status.Report{
 		EntityHosts: []status.EntityHost{{Kind: "busy", Node: "a"}, {Kind: "two\nlines", Node: "a"}},
 		Backlogs: []status.Backlog{
 			{Kind: "busy", Pending: 9, Due: 9, DueAge: late - 1},
-			{Kind: `"two\nlines"`, Pending: 3, Failing: 2, FailingAge: 7},
 			{Kind: "unhosted", Pending: 5, Due: 4, DueAge: late},
 		},
-	}, activity{})
+		Alarms: []status.Backlog{{Kind: `"two\nlines"`, Pending: 3, Failing: 2, FailingAge: 7, Failed: failed}},
+	}, activity{recentFailures: map[string]uint64{"two\nlines": 3}}, nil)
 	require.Len(t, v.Kinds, 3)
-	require.Equal(t, messages{Pending: 3, Failing: 2, FailingMs: 7}, v.Kinds[0].Messages)
-	require.Equal(t, kind{Name: "unhosted", Hosts: []host{}, Messages: messages{Pending: 5, Late: 4, LateMs: late}}, v.Kinds[1])
-	require.Equal(t, messages{Pending: 9}, v.Kinds[2].Messages)
-	require.Len(t, v.Findings, 2)
-	require.Contains(t, v.Findings[0].Text, `two\x{A}lines fail`)
-	require.Contains(t, v.Findings[1].Text, "unhosted are late")
+	require.Equal(t, work{Pending: 3, Failing: 2, FailingMs: 7, Failed: failed}, v.Kinds[0].Alarms)
+	require.Equal(t, kind{Name: "unhosted", Hosts: []host{}, Messages: work{Pending: 5, Overdue: 4, OverdueMs: late}}, v.Kinds[1])
+	require.Equal(t, work{Pending: 9}, v.Kinds[2].Messages)
+	require.Empty(t, v.Findings, "the doctor's finding explains the recent failures")
 }

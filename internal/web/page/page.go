@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
@@ -26,13 +27,23 @@ var static embed.FS
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// pages maps each store to its page, so that all handlers of a store share one history. Recording
-// starts with the first Handler call.
+// pages maps each store to its page, so that all handlers of a store share one history.
 var pages sync.Map
 
 // Handler returns the handler for a store's status page. The page uses only relative URLs, so it
 // can be mounted under any path.
 func Handler(s *bucket.Store) http.Handler {
+	p := pageOf(s)
+	p.isServed.Store(true)
+	return p
+}
+
+// Record starts the history of a store's page before the first request for it. Until Handler is
+// called, that costs a copy of a few counters per columnInterval. The store may still be starting.
+func Record(s *bucket.Store) { pageOf(s) }
+
+// pageOf returns the page of a store. The first call starts its history.
+func pageOf(s *bucket.Store) *page {
 	p, known := pages.LoadOrStore(s, newPage(s))
 	if !known {
 		go func() {
@@ -58,6 +69,8 @@ type page struct {
 	load     load
 	stream   stream
 	state    state
+	// isServed is set by Handler.
+	isServed atomic.Bool
 }
 
 func newPage(s *bucket.Store) *page {
@@ -90,7 +103,10 @@ func (p *page) recordHistory() {
 	defer tick.Stop()
 	for {
 		changed := p.store.Driver.Changed()
-		p.poller.updateConnections(report.Of(p.store), time.Now())
+		p.poller.updateConnections(report.Membership(p.store), time.Now())
+		if p.isServed.Load() {
+			report.Of(p.store) // keeps the census recent for the next viewer, and logs kinds without a host
+		}
 		select {
 		case <-changed:
 		case <-tick.C:

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/doctor"
 	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // state caches the cluster state for all viewers. It is recomputed about once a second while the
@@ -41,9 +43,10 @@ func (p *page) currentState() map[string]json.RawMessage {
 	facts := p.poller.facts(self, now)
 	v := buildView(self, facts, p.poller.unreachableSince)
 	v.Findings = s.findings.filter(v.Findings, now, first)
-	fullest := fullestReport(self, facts)
-	p.activity.pollDue(fullest.EntityHosts, now)
-	v.addKinds(fullest, p.activity.current(now))
+	entities := cmp.Or(facts.EntityReport(), &self)
+	p.activity.pollDue(entities.EntityHosts, now)
+	v.addKinds(entities, p.activity.current(now), doctor.DiagnoseWork(facts))
+	v.Singletons, v.MoreSingletons = append([]status.Singleton{}, entities.Singletons...), entities.MoreSingletons
 	v.Marks = p.poller.recentMarks()
 	s.fields, s.at = fieldsOf(v), now
 	for _, f := range p.load.view(now) {

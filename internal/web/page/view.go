@@ -22,6 +22,11 @@ type view struct {
 	// Kinds has the first kinds of entities. MoreHosts is the number of hosts of the others.
 	Kinds     []kind `json:"kinds"`
 	MoreHosts int    `json:"moreHosts"`
+	// Singletons has the first singletons. MoreSingletons is the number of the others.
+	Singletons     []status.Singleton `json:"singletons"`
+	MoreSingletons int                `json:"moreSingletons"`
+	// Replacement is the last replacement of a member.
+	Replacement status.Replacement `json:"replacement"`
 	// PartialActivity reports that the failure rate of some host is unknown.
 	PartialActivity bool `json:"partialActivity"`
 	// Names maps node names to display names.
@@ -68,7 +73,7 @@ const (
 // unreachable.
 func buildView(self status.Report, f doctor.Facts, since func(string) time.Time) view {
 	v := view{Self: self.Node, Cluster: self.Cluster, Epoch: self.Epoch, Size: self.Size, Quorum: self.Quorum,
-		Nodes: []node{}, Findings: doctor.Diagnose(f)}
+		Nodes: []node{}, Findings: doctor.Diagnose(f), Replacement: f.LastReplacement()}
 	if v.Findings == nil {
 		v.Findings = []doctor.Finding{}
 	}

@@ -5,8 +5,8 @@ import {number, perSecond, ago, breakable, spelled} from './words.js';
 
 const columns = [
   ['running', 'Running entities'],
-  ['requests/s', 'Finished calls, casts, messages and alarms'],
-  ['failed/s', 'Failed requests and starts, without the errors that the application declares'],
+  ['handled/s', 'Finished calls, casts, messages and alarms'],
+  ['failed/s', 'Failed calls, casts, messages, alarms and starts, without the errors that the application declares'],
 ];
 
 const head = () => h('thead', {}, h('tr', {},
@@ -35,22 +35,35 @@ function host({node, draining, unknown}, i) {
 
 const failures = n => `${number(n)} ${n === 1 ? 'failure' : 'failures'}`;
 
-const messages = (n, state) => `${number(n)} ${state} ${n === 1 ? 'message' : 'messages'}`;
+const counted = (n, state, noun) => `${number(n)} ${state} ${noun}${n === 1 ? '' : 's'}`;
 
-const backlog = (n, state, ageMs) =>
-  line('problem', h('b', {}, messages(n, state)), `, due for ${n === 1 ? '' : 'up to '}${ago(ageMs)}`);
+const idLine = id => h('span', {class: 'id', title: id}, 'id ', h('code', {}, id));
+
+// example renders one of the failing or overdue alarms or messages. Older nodes send none.
+function example({id, error, failures: n, node} = {}) {
+  if (!id) return [];
+  const cause = [n ? failures(n) : '', node ? [', the last on ', nodeName(node)] : '', n && error ? ': ' : '', error ? h('code', {}, error) : ''];
+  return [idLine(id), n || error ? h('span', {class: 'error'}, cause) : ''];
+}
+
+const backlog = (n, state, noun, ageMs, item) => line('problem',
+  h('b', {}, counted(n, state, noun)), ageMs ? `, due for ${n === 1 ? '' : 'up to '}${ago(ageMs)}` : '', example(item));
+
+const stuck = (noun, work) => [
+  work.failing && backlog(work.failing, 'failing', noun, work.failingMs, work.failed),
+  work.overdue && backlog(work.overdue, 'overdue', noun, work.overdueMs, work.oldest),
+];
 
 const longCallback = ({id, method, node, ageMs}) => line('problem',
-  h('b', {}, `Blocked for ${ago(ageMs)}`), ' in ', h('code', {}, method), ' on ', nodeName(node),
-  h('span', {class: 'id', title: id}, 'id ', h('code', {}, id)));
+  h('b', {}, `Blocked for ${ago(ageMs)}`), ' in ', h('code', {}, method), ' on ', nodeName(node), idLine(id));
 
-function problems({oldest, recentFailures, stranded, messages: {failing, failingMs, late, lateMs}}) {
+function problems({oldest, recentFailures, stranded, alarms, messages}) {
   return [
     oldest && longCallback(oldest),
+    ...stuck('alarm', alarms),
+    ...stuck('message', messages),
     recentFailures && line('problem', h('b', {}, failures(recentFailures)), ' seen in the last 5\u00a0min'),
     stranded && line('problem', h('b', {}, `${number(stranded)} stranded`), ': no host can run them'),
-    failing && backlog(failing, 'failing', failingMs),
-    late && backlog(late, 'late', lateMs),
   ].filter(Boolean);
 }
 
@@ -61,7 +74,7 @@ const group = kind => h('tbody', {},
   problems(kind),
   line('hosts soft', kind.hosts.length ? 'on ' : 'no hosts', kind.hosts.map(host),
     kind.more ? ` and ${number(kind.more)} more` : '',
-    kind.messages.pending ? `; ${messages(kind.messages.pending, 'pending')}` : '',
+    kind.messages.pending ? `; ${counted(kind.messages.pending, 'pending', 'message')}` : '',
     kind.failures ? `; ${failures(kind.failures)} since start` : ''));
 
 const rest = n => h('tbody', {},

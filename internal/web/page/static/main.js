@@ -4,6 +4,8 @@ import {$, h, put, text, changed} from './dom.js';
 import {number, clock, brief, sentence, setClock, setNames} from './words.js';
 import {drawNodes} from './nodes.js';
 import {drawKinds} from './kinds.js';
+import {drawSingletons} from './singletons.js';
+import {drawReplacement} from './replacement.js';
 import {drawScrubs} from './scrubs.js';
 import {drawUsage} from './usage.js';
 import {drawLoad} from './load.js';
@@ -59,13 +61,16 @@ function summary(state, voting, silent) {
 
 // Only the first findings are shown. They are the most severe, and often cause the others.
 const most = 5;
-const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "paxoskv doctor" lists all but those of entities.`) : [];
+const rest = n => n > 0 ? h('li', {}, `and ${n} more: the command "paxoskv doctor" lists all but those of callbacks.`) : [];
+
+// withWholeFlags keeps a line from breaking inside a flag such as --retry.
+const withWholeFlags = words => words.split(/(--[a-z-]{1,20})/).map((word, i) => i % 2 ? h('samp', {}, word) : word);
 
 // finding renders one finding. The first shows its advice; the others are collapsed.
 function finding(f, i) {
   const text = [f.level ? h('b', {}, f.level + ': ') : '', sentence(f.text)];
   if (!f.advice) return h('li', {class: f.level}, text);
-  const advice = h('span', {}, sentence(f.advice));
+  const advice = h('span', {}, withWholeFlags(sentence(f.advice)));
   return h('li', {class: f.level}, i ? h('details', {}, h('summary', {}, text), advice) : [text, advice]);
 }
 
@@ -88,6 +93,8 @@ function draw() {
   if (changed('findings', list)) put('findings', list.slice(0, most).map(finding), rest(list.length - most));
   drawNodes(now);
   drawKinds(now);
+  drawSingletons(now);
+  drawReplacement(now);
   drawUsage(now);
   drawScrubs(now);
   drawLoad(now);

@@ -52,16 +52,20 @@ function add(change) {
   unannounced[change.kind]++;
   if (shown() && [change.key, change.keyText].includes(shown())) again();
   if (change.kind === 'chosen' && recent) pulse(change.by);
-  if (change.kind === 'chosen' && change.whole) suggest(change.key);
+  if (change.kind === 'chosen' && change.whole && !change.subject) suggest(change.key);
 }
 
 function line(change, recent) {
   return h('li', {class: change.kind + (recent ? ' new' : ''), 'data-bucket': change.bucket},
-    h(change.whole ? 'button' : 'span', {class: 'term', title: change.key}, datum(change.key, change.keyText)),
+    h(change.whole ? 'button' : 'span', {class: 'term', title: change.key}, datum(change.subject || change.key, change.keyText)),
     h('time', {class: 'soft'}, clock(change.at)),
-    h('p', {}, change.kind + ': ', change.value ? [value(change), ', '] : '', parts(change.why)),
+    h('p', {}, change.subject ? event(change) : outcome(change)),
     h('span', {class: 'soft in', title: change.bucket}, change.bucket));
 }
+
+// event describes the change of an internal key, and outcome that of any other.
+const event = change => parts(change.event.map(part => ({...part, term: part.term && cut(part.term)})));
+const outcome = change => [change.kind + ': ', change.value ? [value(change), ', '] : '', parts(change.why)];
 
 const value = change => h('span', {title: change.valueText || change.value}, datum(cut(change.value), cut(change.valueText || '')));
 
