@@ -31,7 +31,7 @@ func TestPlainNodeCallsEntityAndSingleton(t *testing.T) {
 			scheduler.elect(scheduler.a, scheduler.b)
 			plain := store.startPlainErlang(t)
 
-			// The errors of a failover are exits and failed matches, after which a caller tries again.
+			// During a failover the examples exit, and a caller tries again.
 			await := func(example string, through driver, request, want string) {
 				t.Helper()
 				expect.Eventually(t, example+" returns "+want, func() (bool, any) {
