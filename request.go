@@ -14,6 +14,7 @@ import (
 	"github.com/ergo-services/ergo/lib"
 	"github.com/ergo-services/ergo/node"
 
+	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/driver"
 	"github.com/paxoskv/paxoskv/internal/ergoext"
 	"github.com/paxoskv/paxoskv/internal/request"
@@ -222,12 +223,24 @@ func (c call) send(p gen.Process, subscriber etf.Pid) (*ergoext.Monitored, error
 	}
 	pending, err := ergoext.Monitor(p, server, envelope)
 	if err != nil {
-		return nil, unanswered(server, err)
+		return nil, c.withNextStep(p, unanswered(server, err))
 	}
 	if c.subscribes && server.Node != p.NodeName() {
 		reportDisconnection(p, server.Node)
 	}
 	return pending, nil
+}
+
+// withNextStep adds the remedy to the error for a bucket that is missing on the actor's node.
+func (c call) withNextStep(p gen.Process, err error) error {
+	n, _ := p.Env(node.EnvKeyNode).(node.Node)
+	if n == nil || !errors.Is(err, ErrUnknownBucket) || c.address(p).Node != p.NodeName() {
+		return err
+	}
+	if on := bucket.OfNode(n); on != nil {
+		return on.ErrUnknownBucket(c.to.bucket())
+	}
+	return fmt.Errorf("%w; this node runs no store, so set Servers.Node, or add app.New or sup.Cluster and the bucket", err)
 }
 
 // unanswered converts the reason why a server sent no reply to an error of the store.

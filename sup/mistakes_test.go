@@ -142,6 +142,13 @@ func TestEmptyNameMeansDefaultBucket(t *testing.T) {
 	require.Equal(t, named.ProcessByName("PaxosKV.Sup"), named.ProcessByName("default"))
 }
 
+func TestActorWithoutStoreGetsNextStep(t *testing.T) {
+	t.Parallel()
+	_, err := paxoskv.Servers{}.Get("k").Call(apptest.Spawn(t, apptest.Node(t)).Process)
+	require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
+	require.ErrorContains(t, err, "set Servers.Node")
+}
+
 func TestNextStepFitsHowStoreWasStarted(t *testing.T) {
 	for name, c := range map[string]struct {
 		start              func(*testing.T) *paxoskv.Store
@@ -165,6 +172,9 @@ func TestNextStepFitsHowStoreWasStarted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kv := c.start(t)
 			_, err := kv.Bucket("jobs").Get(t.Context(), "k")
+			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
+			require.ErrorContains(t, err, c.forBucket)
+			_, err = paxoskv.Servers{Bucket: "jobs"}.Get("k").Call(kv.ProcessByName("PaxosKV.Cluster"))
 			require.ErrorIs(t, err, paxoskv.ErrUnknownBucket)
 			require.ErrorContains(t, err, c.forBucket)
 			_, echo := echoing()
