@@ -61,7 +61,7 @@ func doctorCommand(s *session) *cobra.Command {
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := d.nodes.parse(s.cfg, args); err != nil {
+			if err := d.nodes.parse(s.cfg, args, os.Stderr); err != nil {
 				return err
 			}
 			if s.shell {
@@ -121,6 +121,9 @@ func (d doctorOptions) run(ctx context.Context, cfg config.Config) error {
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
+	}
+	if err == nil {
+		d.nodes.noteOtherCluster(os.Stderr, facts, cfg.Host)
 	}
 	if err == nil && d.json {
 		err = doctor.PrintJSON(os.Stdout, facts, found)
@@ -211,7 +214,7 @@ func (d doctorOptions) examine(ctx context.Context, cfg config.Config, awaitCens
 			err = ctx.Err()
 			return
 		}
-		facts, err = d.nodes.look(ctx, cfg.Host, probe.Options{Options: options, Ports: cfg.Ports, AwaitCensus: awaitCensus})
+		facts, err = d.nodes.look(ctx, cfg.Host, d.wait, probe.Options{Options: options, Ports: cfg.Ports, AwaitCensus: awaitCensus})
 		found = doctor.Diagnose(facts)
 	}
 	checkAfter(0)

@@ -20,7 +20,7 @@ func TestEveryClientCommandHasTheFlagAt(t *testing.T) {
 }
 
 func TestNodesOfAtCountAsNamedOnlyIfTheyRespond(t *testing.T) {
-	asked := func(n doctorNodes, host string, responding ...string) string {
+	asked := func(n doctorNodes, responding ...string) string {
 		var facts doctor.Facts
 		for _, name := range []string{"node1@a", "node1@b", "node1@gone"} {
 			node := doctor.Node{Name: name, Asked: slices.Contains(n.named, name) || slices.Contains(n.at, name)}
@@ -29,7 +29,7 @@ func TestNodesOfAtCountAsNamedOnlyIfTheyRespond(t *testing.T) {
 			}
 			facts.Nodes = append(facts.Nodes, node)
 		}
-		n.selectAsked(facts, host)
+		n.selectAsked(facts)
 		var names []string
 		for _, node := range facts.Nodes {
 			if node.Asked {
@@ -39,9 +39,7 @@ func TestNodesOfAtCountAsNamedOnlyIfTheyRespond(t *testing.T) {
 		return strings.Join(names, " ")
 	}
 	at, running := []string{"node1@a", "node1@gone"}, []string{"node1@a", "node1@b"}
-	require.Equal(t, "node1@a", asked(doctorNodes{at: at}, "b", running...))
-	require.Equal(t, "node1@a node1@gone", asked(doctorNodes{at: at}, "b"), "none responds")
-	require.Equal(t, "node1@gone", asked(doctorNodes{at: at, named: at[1:]}, "b", running...))
-	require.Equal(t, "node1@a", asked(doctorNodes{at: at, isAtFromEnv: true}, "elsewhere", running...))
-	require.Equal(t, "node1@b", asked(doctorNodes{at: at, isAtFromEnv: true}, "b", running...), "a rolling restart selects the node by its host")
+	require.Equal(t, "node1@a", asked(doctorNodes{at: at}, running...))
+	require.Equal(t, "node1@a node1@gone", asked(doctorNodes{at: at}), "none responds")
+	require.Equal(t, "node1@gone", asked(doctorNodes{at: at, named: at[1:]}, running...))
 }
