@@ -16,18 +16,21 @@ import (
 //		http.Error(w, err.Error(), paxoskv.HTTPStatus(err))
 //	}
 //
-// The errors of the store have the statuses of its own HTTP API. An entity.Error of your handler is
-// 409, and 503 means that the request had no effect and may be repeated. Only 504 means that the
-// outcome is unknown. The status is 200 for nil, and 500 for a failed handler and any unknown
-// error. docs/reference/errors.md lists all statuses.
+// The errors of the store have the statuses of its own HTTP API, except that ErrUnknownBucket is
+// 503. An entity.Error of your handler is 409, and 503 means that the request had no effect and may
+// be repeated. Only 504 means that the outcome is unknown. The status is 200 for nil, and 500 for a
+// failed handler and any unknown error. docs/reference/errors.md lists all statuses.
 func HTTPStatus(err error) int {
 	if err == nil {
 		return http.StatusOK
 	}
-	if code, _ := web.StatusOf(err); code != 0 {
-		return code
+	code, _ := web.StatusOf(err)
+	if code == http.StatusNotFound && errors.Is(err, ErrUnknownBucket) {
+		return http.StatusServiceUnavailable // a client would take 404 for a missing key
 	}
 	switch {
+	case code != 0:
+		return code
 	case errors.Is(err, hosting.ErrUnavailable):
 		return http.StatusServiceUnavailable
 	case errors.Is(err, status.ErrRejected), errors.Is(err, ErrNameTaken):

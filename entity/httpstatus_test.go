@@ -54,6 +54,7 @@ func TestHTTPStatusOfWrappedErrors(t *testing.T) {
 		paxoskv.ErrNotFound:       http.StatusNotFound,
 		paxoskv.ErrFull:           http.StatusInsufficientStorage,
 		paxoskv.ErrNoQuorum:       http.StatusServiceUnavailable,
+		paxoskv.ErrUnknownBucket:  http.StatusServiceUnavailable,
 		context.DeadlineExceeded:  http.StatusServiceUnavailable,
 
 		errors.Join(paxoskv.ErrNoQuorum, paxoskv.ErrIndeterminate): http.StatusGatewayTimeout,
