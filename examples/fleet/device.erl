@@ -3,18 +3,31 @@
 -behaviour(gen_server).
 
 -export([start_link/2]).
--export([init/1, handle_call/3, handle_cast/2]).
+-export([init/1, handle_continue/2, handle_info/2, handle_call/3, handle_cast/2]).
+
+-type device() :: {Id :: binary(), Firmware :: binary()}.
 
 -spec start_link(binary(), binary()) -> gen_server:start_ret().
 start_link(Id, Firmware) ->
     gen_server:start_link(?MODULE, {Id, Firmware}, []).
 
--spec init({binary(), binary()}) -> {ok, paxos_kv:lock()}.
-init({Id, Firmware}) ->
-    Registration = #{pid => self(), firmware => Firmware},
-    {ok, Lock} = paxos_kv:lock(Id, [{bucket, devices}, {value, Registration}]),
-    link(Lock), % the process exits when another one may register the id
-    {ok, Lock}.
+-spec init(device()) -> {ok, device(), {continue, register}}.
+init(Device) ->
+    {ok, Device, {continue, register}}.
+
+-spec handle_continue(register, device()) -> {noreply, device()}.
+handle_continue(register, {Id, Firmware} = Device) ->
+    Value = #{pid => self(), firmware => Firmware},
+    {ok, Lock} = paxos_kv:lock(Id, [{bucket, devices}, {value, Value}, {timeout, infinity}]),
+    _ = monitor(process, Lock), % it exits when another process may register the id
+    {noreply, Device}.
+
+-spec handle_info(term(), device()) ->
+    {noreply, device()} | {noreply, device(), {continue, register}}.
+handle_info({'DOWN', _, process, _Lock, _}, Device) ->
+    {noreply, Device, {continue, register}};
+handle_info(_Message, Device) ->
+    {noreply, Device}.
 
 %% Replies to any request with the name of the device's node.
 -spec handle_call(term(), gen_server:from(), State) -> {reply, node(), State}.

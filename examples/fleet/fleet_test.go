@@ -140,7 +140,7 @@ func TestCommandsOfGuideWork(t *testing.T) {
 	}
 	require.Equal(t, `{true,{ok,[<<"1.4">>]}}`, erlang.Eval("{Online >= 1, Firmwares}"))
 
-	erlang.Eval(`{ok, _} = device:start_link(<<"d3">>, <<"2.1">>)`)
+	erlang.Eval(`{ok, Third} = device:start_link(<<"d3">>, <<"2.1">>)`)
 	awaitOnline(t, c, 2)
 	found, err := paxoskv.As[registration](c.Store(0).Bucket("devices").Text().Get(apptest.Context(t), "d3"))
 	require.NoError(t, err)
@@ -148,4 +148,11 @@ func TestCommandsOfGuideWork(t *testing.T) {
 	require.Equal(t, etf.Atom(erlang.Name), apptest.Spawn(t, c.Node(0)).Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
 		return p.Call(found.Pid, etf.Atom("node"))
 	}))
+
+	// The process registers again after it has lost its lock.
+	erlang.Eval("{monitors, [{process, Lock}]} = process_info(Third, monitors), exit(Lock, kill)")
+	erlang.Eval(`receive {paxos_kv, Watch, {departed, <<"d3">>, _, _, _}} -> ok end`)
+	for range 2 {
+		erlang.Eval(`receive {paxos_kv, Watch, {arrived, <<"d3">>, _, #{pid := Third}, _}} -> ok end`)
+	}
 }
