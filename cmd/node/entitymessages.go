@@ -19,15 +19,18 @@ import (
 
 // This file has the actions of "paxoskv entity" for messages. They need no host.
 
-var messageColumns = []string{"id", "method", "time", "age", "failures", "next_attempt", "error", "follows", "ticket"}
+var messageColumns = []string{"id", "method", "time", "age", "failures", "next_attempt", "error", "follows", "ticket", "request"}
 
 // listMessages prints the pending messages to a kind, or to one of its entities.
 func (a *remoteCommand) listMessages(ctx context.Context, args entityArgs) error {
 	a.print.list, a.print.columns = true, messageColumns
+	if a.print.format != "json" { // a request is too long for a table
+		a.print.columns = messageColumns[:len(messageColumns)-1]
+	}
 	printPage := func(page []remote.StoredMessage) error {
 		now := time.Now()
 		for _, m := range page {
-			if err := a.print.row([]byte(m.String()), messageCells(m, now)...); err != nil {
+			if err := a.print.row([]byte(m.String()), messageCells(m, now)[:len(a.print.columns)]...); err != nil {
 				return err
 			}
 		}
@@ -41,7 +44,7 @@ func (a *remoteCommand) listMessages(ctx context.Context, args entityArgs) error
 
 // messageCells returns the cells for messageColumns.
 func messageCells(stored remote.StoredMessage, now time.Time) []any {
-	var method, age, failures, nextAttempt, lastError, follows any
+	var method, age, failures, nextAttempt, lastError, follows, content any
 	if ms := now.UnixMilli() - stored.At; ms >= 0 {
 		age = secondsCell(ms / 1000)
 	}
@@ -49,11 +52,14 @@ func messageCells(stored remote.StoredMessage, now time.Time) []any {
 		lastError = err.Error()
 	} else {
 		method, failures, follows = methodCell(m.Request), m.Failures, followsCell(&m)
+		if decoded, err := term.Decode(m.Request); err == nil {
+			content = termCell{decoded}
+		}
 		if m.Failures > 0 {
 			nextAttempt, lastError = timeCell(m.RetryAt), status.OneLine(m.Error)
 		}
 	}
-	return []any{termCell{[]byte(stored.ID)}, method, timeCell(stored.At), age, failures, nextAttempt, lastError, follows, wholeCell(stored.String())}
+	return []any{termCell{[]byte(stored.ID)}, method, timeCell(stored.At), age, failures, nextAttempt, lastError, follows, wholeCell(stored.String()), content}
 }
 
 // methodCell returns the atom with which a request begins, or nil.

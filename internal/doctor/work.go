@@ -175,7 +175,7 @@ func checkHosts(r *status.Report) (found []WorkFinding) {
 		example := cmp.Or(b.Oldest, status.WorkItem{ID: b.Failed.ID})
 		w := newWorkFinding(NoHost, b.Kind, fmt.Sprintf("the kind %s has no host, so its messages wait%s", b.Kind, messages.suchAs(example)),
 			"Start a host. If the sender has misspelled the kind, list the messages with "+entityCommand(b.Kind, "--messages")+
-				", and drop them; see "+entityProblems+"#late-messages")
+				". Dropping one loses its effect; see "+entityProblems+"#a-misspelled-kind")
 		w.Count, w.Age, w.Example = b.Pending, max(b.DueAge, b.FailingAge), example
 		found = append(found, w)
 		delete(unhosted, b.Kind)

@@ -86,7 +86,8 @@ func TestEntityCommandListsAndDropsMessagesWithoutHosts(t *testing.T) {
 		require.InEpsilon(t, time.Now().Unix(), rows[0]["age"], 0.001)
 		delete(rows[0], "age")
 		require.Equal(t, map[string]any{"id": `<<"ann">>`, "id_json": "ann", "method": "pay", "time": "1970-01-01T00:00:00.255Z", "failures": 3.0,
-			"next_attempt": "1970-01-01T00:00:09.000Z", "error": `down\x{A}\x{1B}[m`, "ticket": failing.String()}, rows[0])
+			"next_attempt": "1970-01-01T00:00:09.000Z", "error": `down\x{A}\x{1B}[m`, "ticket": failing.String(),
+			"request": "{pay,30}", "request_json": []any{"pay", 30.0}}, rows[0])
 		require.NotContains(t, rows[1], "age", "the timer is not due")
 		require.Equal(t, []any{failing.String(), timer.String()}, rows[2]["follows"])
 	})
