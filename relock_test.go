@@ -50,9 +50,18 @@ func TestActorRegistersAgainAfterEachLoss(t *testing.T) {
 	kv, servers := c.Store(1).Bucket("devices").Text(), paxoskv.Servers{Bucket: "devices"}.Text()
 	remote, outside := servers, withoutStore(t, c, 0, 1, 2)
 	remote.Node = c.Node(0).Name()
-	for _, other := range []int{1, 2} { // the members must reach the holder's node
+
+	t.Log("Relock waits until the members can reach the holder's node")
+	early := apptest.Spawn(t, outside)
+	remote.Relock("early", nil).Send(early, nil)
+	for range 2 { // by the second refusal, the first attempt of Relock has also ended
+		require.ErrorIs(t, storetest.ErrorOf(early, remote.Lock("refused", nil)), paxoskv.ErrInvalidValue)
+	}
+	for _, other := range []int{1, 2} {
 		require.NoError(t, outside.Connect(c.Node(other).Name()))
 	}
+	require.NoError(t, expect.Receive(t, "a reply", early.Messages).(paxoskv.MessageReply[paxoskv.Rev]).Err)
+
 	start := func(on node.Node, servers paxoskv.Servers, key string) (awaitRegistered func(afterLoss bool)) {
 		d := &registeredDevice{servers: servers, key: key, messages: make(chan etf.Term, 100)}
 		p, err := on.Spawn("", gen.ProcessOptions{}, d)

@@ -35,8 +35,9 @@ func (s Servers) Lock(key, value any) Request[Rev] {
 
 // Relock is Lock for an actor that may have lost the lock. If the key is still tied to the actor,
 // the lock continues with its fencing token and its value. Relock also waits while the bucket
-// restarts, the servers' node is disconnected or the node is overloaded. A second Relock of a key
-// waits for the first, so the actor can send one for each notice of a loss.
+// restarts, the servers' node is disconnected or overloaded, or too few members can reach the
+// actor. A second Relock of a key waits for the first, so the actor can send one for each notice of
+// a loss.
 func (s Servers) Relock(key, value any) Request[Rev] {
 	about := s.lockTopicOf(key)
 	return Request[Rev]{steps: func(x *exchange) func() (Rev, error) {
@@ -82,10 +83,12 @@ func (s Servers) relock(x *exchange, earlier []*intent, key, value any) (Rev, er
 // relockDelay is the mean delay between two attempts of Relock. Many actors may be waiting.
 const relockDelay = 500 * time.Millisecond
 
-// mayRelock reports whether Relock repeats an attempt that has failed with err.
+// mayRelock reports whether Relock repeats an attempt that has failed with err. The only tie is the
+// running actor, so ErrInvalidValue means that too few members can reach its node.
 func mayRelock(err error) bool {
 	return !errors.Is(err, errWithdrawn) &&
-		(isTransient(err) || errors.Is(err, ErrIndeterminate) || errors.Is(err, ErrClosed) || errors.Is(err, ErrUnknownBucket))
+		(isTransient(err) || errors.Is(err, ErrIndeterminate) || errors.Is(err, ErrClosed) ||
+			errors.Is(err, ErrUnknownBucket) || errors.Is(err, ErrInvalidValue))
 }
 
 // resumeLock runs a lock that accepts an entry that is tied to the actor.
