@@ -15,12 +15,18 @@ start_link(Id, Firmware) ->
 init(Device) ->
     {ok, Device, {continue, register}}.
 
--spec handle_continue(register, device()) -> {noreply, device()}.
+-spec handle_continue(register, device()) ->
+    {noreply, device()} | {noreply, device(), {continue, register}}.
 handle_continue(register, {Id, Firmware} = Device) ->
     Value = #{pid => self(), firmware => Firmware},
-    {ok, Lock} = paxos_kv:lock(Id, [{bucket, devices}, {value, Value}, {timeout, infinity}]),
-    _ = monitor(process, Lock), % it exits when another process may register the id
-    {noreply, Device}.
+    case paxos_kv:lock(Id, [{bucket, devices}, {value, Value}, {timeout, infinity}]) of
+        {ok, Lock} ->
+            _ = monitor(process, Lock), % it exits when another process may register the id
+            {noreply, Device};
+        {error, invalid_value} -> % too few members can reach this node yet
+            timer:sleep(1000),
+            {noreply, Device, {continue, register}}
+    end.
 
 -spec handle_info(term(), device()) ->
     {noreply, device()} | {noreply, device(), {continue, register}}.
