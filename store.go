@@ -40,13 +40,14 @@ func Default() *Store { return defaultStore }
 // ErrClosed if the node has no store yet.
 //
 // A store needs sup.Cluster, which may start after the buckets. On a node that runs only buckets,
-// Of therefore waits up to a second before it fails, and it succeeds in the Init of a process.
+// Of therefore waits up to a second before it fails. It succeeds while the node is still starting:
+// in the Init of a process, or if a loaded application has not started yet.
 func Of(n node.Node) (*Store, error) {
 	on := bucket.OfNode(n)
 	if on == nil {
 		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications, or sup.Cluster to your supervisor", ErrClosed, n.Name())
 	}
-	if on.LacksClusterService() && !ergoext.IsInInit() && !on.AwaitClusterService() {
+	if on.LacksClusterService() && !ergoext.IsStarting(n) && !on.AwaitClusterService() {
 		return nil, fmt.Errorf("%w: %s", ErrClosed, on.MissingClusterService())
 	}
 	return &Store{on: on, bucket: bucket.DefaultBucket}, nil

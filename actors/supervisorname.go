@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/ergo-services/ergo/lib"
@@ -28,13 +27,15 @@ func (r *run) takeName() (err error) {
 		store.Driver.Logger().Warn("a bucket and a kind of entities have the same name, so the bucket's supervisor is not registered under it; "+
 			"rename one of them, or set Unregistered in the bucket's options", "name", name)
 	}
+	if store.Driver.Stats.Entities.Has(name) && !r.needsName { // its host may be restarting
+		logClash()
+		return nil
+	}
 	r.registered, err = ergoext.RegisterOptional(r.p, name, logClash)
 	switch {
 	case err == nil:
-	case r.needsName && r.p.ProcessByName(name) != nil:
+	case r.needsName:
 		return fmt.Errorf("cannot register the supervisor of the %s as %q: %w; choose another SupervisorName", r.description, name, lib.ErrTaken)
-	case errors.Is(err, ergoext.ErrReserved):
-		logClash()
 	default:
 		store.Driver.Logger().Warn("the supervisor of a bucket is not registered under the bucket's name, which another process has; "+
 			"set SupervisorName or Unregistered in the bucket's options", "bucket", name)

@@ -33,8 +33,7 @@ func supervise(t *testing.T, n node.Node, children ...gen.SupervisorChildSpec) g
 
 func child(b gen.ProcessBehavior) gen.SupervisorChildSpec { return gen.SupervisorChildSpec{Child: b} }
 
-// echoing returns a kind with one method. A kind reserves its name in the whole program, so each
-// gets a new one.
+// echoing returns a kind with one method, and a name that no parallel test uses.
 func echoing() (*entity.Type[int], entity.Method[int, int]) {
 	kind := &entity.Type[int]{Kind: entity.Kind{Name: rand.Text()}}
 	return kind, entity.Handle(kind, "echo", func(_ *int, _ *entity.Context, n int) (int, error) { return n, nil })
@@ -79,6 +78,43 @@ func TestBucketLeavesItsNameToKind(t *testing.T) {
 			require.Equal(t, host, n.ProcessByName(kind.Name), "the host keeps the name when the bucket restarts")
 		})
 	}
+}
+
+func TestBucketKeepsItsNameFromKindOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	before, hosting, after := apptest.Store(t), apptest.Store(t), apptest.Store(t)
+	kind, _ := echoing()
+	first := spawn(t, before, "", sup.BucketWith("b", sup.BucketOptions{SupervisorName: kind.Name}))
+	supervise(t, hosting, kind.Host())
+	second := spawn(t, after, "", sup.Bucket(kind.Name))
+	require.True(t, before.ProcessByName(kind.Name) == first)
+	require.True(t, after.ProcessByName(kind.Name) == second)
+}
+
+// The bucket restarts first, while the name of the host is free.
+func TestBucketLeavesNameToRestartingHost(t *testing.T) {
+	t.Parallel()
+	n := apptest.Store(t)
+	kind, _ := echoing()
+	spec := kind.Host()
+	host, err := n.Spawn(spec.Name, spec.Options, spec.Child)
+	require.NoError(t, err)
+	host.Kill()
+	apptest.WaitNameFree(t, n, kind.Name)
+	spawn(t, n, "", sup.Bucket(kind.Name))
+	supervise(t, n, spec)
+}
+
+func TestOfPrecedesLoadedApplication(t *testing.T) {
+	t.Parallel()
+	n := apptest.Node(t, apptest.Application("early", sup.Bucket("jobs")))
+	_, err := n.ApplicationLoad(app.New(app.Options{Size: 1}))
+	require.NoError(t, err)
+	kv, err := paxoskv.Of(n)
+	require.NoError(t, err)
+	_, err = n.ApplicationStart(app.Name)
+	require.NoError(t, err)
+	put(t, kv.Bucket("jobs"), "k", 1)
 }
 
 // opener calls paxoskv.Of in its Init.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
 )
 
 const (
@@ -38,9 +39,14 @@ func AwaitName(p gen.Process, name string) gen.Process {
 	}
 }
 
-// IsInInit reports whether the caller runs within the start of a process, such as its Init or the
-// Start of an application. The later children of the node's supervisors have then not started yet.
-func IsInInit() bool {
+// IsStarting reports whether further processes of a node's supervision trees are expected to start.
+func IsStarting(n node.Node) bool {
+	return isInInit() || len(n.LoadedApplications()) > len(n.WhichApplications())
+}
+
+// isInInit reports whether the caller runs within the start of a process, such as its Init or the
+// Start of an application.
+func isInInit() bool {
 	const maxDepth = 128
 	callers := make([]uintptr, maxDepth)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])

@@ -32,6 +32,8 @@ func Of(p gen.Process) *Host {
 type front struct {
 	ergoext.Server
 	spec spec
+	// endReservation ends the reservation of a kind's name. It is nil for a singleton.
+	endReservation func()
 }
 
 // failure is the message with which a host stops its front.
@@ -48,6 +50,7 @@ func (f *front) Init(p *gen.ServerProcess, _ ...etf.Term) error {
 		p.SetEnv(ergoext.RPCKey, ergoext.RPC{Module: coord.SingletonModule, Function: coord.SingletonChild, Result: h.lookUpSingleton})
 	} else {
 		p.SetEnv(hostEnvKey, h)
+		f.endReservation()
 	}
 	ergoext.LinkAbove(p)
 	h.start()

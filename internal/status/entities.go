@@ -108,6 +108,12 @@ func (s *EntityStats) Of(kind string) *KindStats {
 	return stats.(*KindStats)
 }
 
+// Has reports whether the node has hosted a kind.
+func (s *EntityStats) Has(kind string) bool {
+	_, has := s.kinds.Load(kind)
+	return has
+}
+
 // All iterates over the kinds that the node has hosted.
 func (s *EntityStats) All() iter.Seq2[string, *KindStats] {
 	return func(yield func(string, *KindStats) bool) {
