@@ -91,10 +91,25 @@ func (c *Cluster) TicketsTo(ctx context.Context, kind etf.Atom, id string) (tick
 	return tickets, err
 }
 
-// dropMessagesTo drops the messages to an entity, and returns how many it has found. It begins with
-// the latest, because the follower of a dropped message would run.
+// maxListings limits the listings of TicketsToDeleted.
+const maxListings = 4
+
+// TicketsToDeleted is TicketsTo after a delete. A listing can miss both a timer that runs meanwhile
+// and the next one that it posts. That timer has started the entity, so an empty listing is
+// repeated if the entity exists again.
+func (c *Cluster) TicketsToDeleted(ctx context.Context, kind etf.Atom, id string) ([]entitykey.Ticket, error) {
+	for listings := 1; ; listings++ {
+		tickets, err := c.TicketsTo(ctx, kind, id)
+		if err != nil || len(tickets) > 0 || listings == maxListings || c.isAbsent(ctx, kind, id) {
+			return tickets, err
+		}
+	}
+}
+
+// dropMessagesTo drops the messages to a deleted entity, and returns how many it has found. It
+// begins with the latest, because the follower of a dropped message would run.
 func (c *Cluster) dropMessagesTo(ctx context.Context, kind etf.Atom, id string) (found int, _ error) {
-	tickets, err := c.TicketsTo(ctx, kind, id)
+	tickets, err := c.TicketsToDeleted(ctx, kind, id)
 	if err != nil {
 		return 0, err
 	}
