@@ -36,6 +36,8 @@
 -define(MAX_SMALL_INTEGER, 255).
 %% The longest delay before a message is read again, in milliseconds.
 -define(MAX_DELAY, 60000).
+%% The number of messages that drop_all/2 deletes at a time.
+-define(MAX_DROPS, 128).
 
 -spec new(Request :: binary(), [paxos_kv_entity:ticket()], IsTimer :: boolean(), At :: integer()) ->
     value().
@@ -165,20 +167,31 @@ drop_all(Kind, Id) ->
     Select = fun(Keys, Found) -> [Key || Key <- Keys, element(4, Key) =:= Id] ++ Found end,
     case paxos_kv_entity_store:retry(fun() -> fold(Kind, 1, infinity, Select, []) end) of
         {ok, Keys} ->
-            drop(Keys);
+            drop(Keys, 0, ok);
         Error ->
             Error
     end.
 
-drop([]) ->
-    ok;
-drop([Key | Others]) ->
-    case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete_key(Key) end) of
-        Result when Result =:= ok; Result =:= {error, not_found} ->
-            drop(Others);
-        Error ->
-            Error
+%% Runs up to MAX_DROPS deletes at a time. After an error it only awaits those that have begun.
+drop([Key | Others], Running, ok) when Running < ?MAX_DROPS ->
+    ok = start_drop(Key),
+    drop(Others, Running + 1, ok);
+drop(_, 0, Result) ->
+    Result;
+drop(Keys, Running, Result) ->
+    receive
+        {dropped, Reply} when Reply =:= ok; Reply =:= {error, not_found} ->
+            drop(Keys, Running - 1, Result);
+        {dropped, Error} ->
+            drop(Keys, Running - 1, Error)
     end.
+
+start_drop(Key) ->
+    Caller = self(),
+    Delete = fun() -> paxos_kv:delete_key(Key) end,
+    Drop = fun() -> Caller ! {dropped, paxos_kv_entity_store:retry(Delete)} end,
+    _ = paxos_kv_spawn:await(fun() -> spawn_link(Drop) end),
+    ok.
 
 %% @doc Ends the wait for the time and the backoff, in a test. A due message is not changed, because
 %% that would fail the commit of a running attempt.

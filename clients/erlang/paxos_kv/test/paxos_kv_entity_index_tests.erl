@@ -28,6 +28,7 @@ index_test_() ->
              fun lower_version_does_not_claim/0,
              fun later_release_keeps_record_and_hint/0,
              fun old_host_is_confirmed_by_reads/0,
+             fun messages_are_dropped_concurrently/0,
              fun only_lower_bound_makes_time_due/0,
              fun waiters_share_requests_for_time/0],
     {timeout, 120, {setup, fun start/0, fun stop/1,
@@ -107,6 +108,8 @@ race(Prepare, Action, Rival, Finish) ->
          ?assertEqual({Step, needed_hints()}, {Step, [Hint || {Hint, _} <- hints()]})
      end || Step <- lists:seq(1, length(Requests))].
 
+after_request(_, _, #{request := delete_key}, _) ->
+    gen_server:call(?MODULE, await_other, infinity);
 after_request(_, _, #{request := Request}, _) ->
     is_list(get(requests)) andalso put(requests, [Request | get(requests)]),
     case erase(rival) of
@@ -230,6 +233,17 @@ old_host_is_confirmed_by_reads() ->
     set({paxos_kv_entity_host, kind, self(), info}, #{}),
     ?assertMatch({{ok, _}, ok, {ok, complete}}, Outcomes()).
 
+%% Messages
+
+%% after_request/4 holds each delete_key until another has ended.
+messages_are_dropped_concurrently() ->
+    Key = fun(Id, Time) -> {paxos_kv_entity_mail, kind, <<Time:64, 0:128>>, Id} end,
+    Kept = Key(<<"other">>, 2),
+    [set(K, message) || K <- [Kept | [Key(?ID, Time) || Time <- lists:seq(2, 301)]]],
+    ?assertEqual(ok, paxos_kv_entity_message:drop_all(kind, ?ID)),
+    Left = paxos_kv_entity_message:fold(kind, 1, infinity, fun lists:append/2, []),
+    ?assertEqual({ok, [Kept]}, Left).
+
 %% The clock
 
 only_lower_bound_makes_time_due() ->
@@ -292,6 +306,12 @@ handle_call(reset, _, _) -> {reply, ok, {#{}, 0}};
 handle_call(time_requests, _, {_, Count} = S) -> {reply, Count, S};
 handle_call({from, _, {quorum_time, _}}, _, {Keys, Count}) ->
     {reply, {ok, 1000 * ?LOWER, 1000 * ?UPPER}, {Keys, Count + 1}};
+handle_call(await_other, From, S) ->
+    case erase(waiting) of
+        undefined -> put(waiting, From);
+        Earlier -> [gen_server:reply(Caller, ok) || Caller <- [Earlier, From]]
+    end,
+    {noreply, S};
 handle_call({from, _, Request}, _, {Keys, Count}) ->
     {Reply, Next} = serve(Request, maps:find(element(2, Request), Keys), Keys),
     {reply, Reply, {Next, Count}}.
@@ -304,12 +324,17 @@ serve({keys, Options}, _, Keys) ->
     After = proplists:get_value(start_after, Options, {}),
     Entries = [{Key, Value, Rev, []} || {Key, {Value, Rev}} <- maps:to_list(Keys),
                                         lists:prefix(Prefix, tuple_to_list(Key)), Key > After],
-    {{ok, lists:sort(Entries), done}, Keys};
+    Listed = case proplists:get_bool(entries, Options) of
+                 true -> Entries;
+                 false -> [element(1, Entry) || Entry <- Entries]
+             end,
+    {{ok, lists:sort(Listed), done}, Keys};
 serve({put, Key, Value, Options}, error, Keys) -> store(Key, Value, Options, Keys);
 serve({put, _, _, Options}, {ok, Entry}, Keys) -> {reply(Entry, false, Options), Keys};
 serve({get, _, Options}, {ok, Entry}, Keys) -> {reply(Entry, false, Options), Keys};
 serve({swap, Key, Rev, Value, _}, {ok, {_, Rev}}, Keys) -> store(Key, Value, [rev], Keys);
 serve({delete, Key, Rev, _}, {ok, {_, Rev}}, Keys) -> {ok, maps:remove(Key, Keys)};
+serve({delete_key, Key, _}, {ok, _}, Keys) -> {ok, maps:remove(Key, Keys)};
 serve(_, {ok, {Value, Rev}}, Keys) -> {{error, {changed, Value, Rev}}, Keys};
 serve(_, error, Keys) -> {{error, not_found}, Keys}.
 
