@@ -38,6 +38,9 @@ func (c *Cluster) DeleteEntityAndMessages(ctx context.Context, kind etf.Atom, id
 	options = append(slices.Clip(options), withMessages)
 	for round := range maxDeleteRounds {
 		err := c.DeleteEntity(ctx, kind, id, options...)
+		if isUnknown(err) && c.isAbsent(ctx, kind, id) { // the host is still dropping many messages
+			err = nil
+		}
 		if isAbsent := request.ReasonOf(err) == "not_found"; err != nil && (!isAbsent || round == 0 && len(pending) == 0) {
 			return 0, err
 		}
