@@ -154,6 +154,9 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	children := []gen.ApplicationChildSpec{{Name: bucket.ApplicationSupervisor, Child: a.cluster},
 		{Name: bucket.DefaultBucket + ".Sup", Child: Bucket(bucket.DefaultBucket)}}
 	for i, b := range a.buckets {
+		if err := bucket.CheckBucket(b.Name); err != nil { // BucketWith would take "" for the default
+			return gen.ApplicationSpec{}, err
+		}
 		same := func(o bucket.Spec) bool { return o.Name == b.Name }
 		switch {
 		case slices.ContainsFunc(a.buckets[:i], same):

@@ -22,7 +22,6 @@
 package app
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -42,12 +41,11 @@ type Options = sup.Options
 // New returns an application that runs the store with the default bucket.
 func New(o Options) gen.ApplicationBehavior { return NewWith(o, nil) }
 
-// NewWith is like New, but also starts the given buckets, keyed by name. The name "" sets
-// the options of the default bucket.
+// NewWith is like New, but also starts the given buckets, keyed by name.
 func NewWith(o Options, buckets map[string]sup.BucketOptions) gen.ApplicationBehavior {
 	var further []bucket.Spec
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
-		further = append(further, bucket.Spec{Name: cmp.Or(name, bucket.DefaultBucket), Options: bucket.Options(buckets[name])})
+		further = append(further, bucket.Spec{Name: name, Options: bucket.Options(buckets[name])})
 	}
 	return actors.Application(sup.Cluster(o), further...)
 }

@@ -173,9 +173,6 @@ func TestEmptyNameMeansDefaultBucket(t *testing.T) {
 	holds(t, kv.Bucket(""), "k", 1)
 	_, err = echo(apptest.Context(t), n, "a", 1)
 	require.NoError(t, err)
-
-	named := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"": {SupervisorName: "default"}}))
-	require.Equal(t, named.ProcessByName("PaxosKV.Sup"), named.ProcessByName("default"))
 }
 
 func TestActorWithoutStoreGetsNextStep(t *testing.T) {
