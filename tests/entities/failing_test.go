@@ -159,7 +159,7 @@ func retriedAlarm(failure point, cause string) func(operator) {
 	}
 }
 
-// The alarm may have been set anew since the command has found it failing.
+// The alarm may have been set again since the command has found it failing.
 func retryFiresNoEarlyAlarm(o operator) {
 	o.begin(options{alarms: true}, o.a)
 	id := o.id(o.a)
