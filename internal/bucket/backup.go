@@ -14,7 +14,8 @@ import (
 )
 
 // A backup runs in a goroutine of the node, ahead of the client that fetches its pages. So its
-// pause of transactions does not wait for the client, and ends even if the client is killed.
+// pause of transactions does not wait for the client, and ends even if the client is killed. That
+// goroutine counts as an admitted request, so a clean stop leaves no pause behind.
 
 // BackupPage is a part of a backup.
 type BackupPage struct {
@@ -42,8 +43,9 @@ type runningBackup struct {
 	bucket *Bucket
 	pages  *pageQueue
 	cancel context.CancelFunc
-	// idle ends the backup unless its next page is requested.
-	idle *time.Timer
+	// idle ends the backup unless its next page is requested, which closes requested.
+	idle      *time.Timer
+	requested chan struct{}
 }
 
 // backups has the running backups of a node.
@@ -85,10 +87,16 @@ func (all *backups) start(b *Bucket, some *Selection) (*runningBackup, error) {
 	if all.count == maxBackups {
 		return nil, fmt.Errorf("%w: the node runs %d backups; repeat the request when one has ended", status.ErrBusy, maxBackups)
 	}
+	if err := b.store.Gate.Enter(); err != nil {
+		return nil, err
+	}
 	all.count++
 	ctx, cancel := context.WithCancel(b.store.Driver.Context())
 	r := &runningBackup{bucket: b, pages: newPageQueue(), cancel: cancel}
-	go func() { r.pages.close(runBackup(ctx, b, some, r.pages)) }()
+	go func() {
+		defer b.store.Gate.Leave()
+		r.pages.close(runBackup(ctx, b, some, r.pages))
+	}()
 	return r, nil
 }
 
@@ -101,12 +109,23 @@ func (all *backups) keep(r *runningBackup) (cursor string) {
 		all.waiting = make(map[string]*runningBackup)
 	}
 	all.waiting[cursor] = r
-	r.idle = time.AfterFunc(backupIdleTime, func() {
-		if _, err := all.take(r.bucket, cursor); err == nil {
-			all.end(r)
-		}
-	})
+	r.idle, r.requested = time.NewTimer(backupIdleTime), make(chan struct{})
+	go all.endUnlessRequested(r.bucket, cursor, r.idle.C, r.requested)
 	return cursor
+}
+
+// endUnlessRequested ends the backup that waits for a cursor after its idle time, or when the node
+// begins to refuse requests.
+func (all *backups) endUnlessRequested(b *Bucket, cursor string, idle <-chan time.Time, requested <-chan struct{}) {
+	select {
+	case <-requested:
+		return
+	case <-idle:
+	case <-b.store.Gate.Closed():
+	}
+	if r, err := all.take(b, cursor); err == nil {
+		all.end(r)
+	}
 }
 
 // take returns the backup that waits for a cursor.
@@ -118,7 +137,7 @@ func (all *backups) take(b *Bucket, cursor string) (*runningBackup, error) {
 		return nil, fmt.Errorf("%w: no backup on this node has that cursor", txn.ErrBackupInterrupted)
 	}
 	delete(all.waiting, cursor)
-	r.idle.Stop()
+	close(r.requested)
 	return r, nil
 }
 

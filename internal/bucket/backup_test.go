@@ -1,6 +1,8 @@
 package bucket_test
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/txn"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // backupClient fetches the pages of a backup, and keeps the first byte of each saved value.
@@ -23,6 +26,8 @@ type backupClient struct {
 	some   *bucket.Selection
 	cursor []byte
 	saved  map[string]string
+	// outdated counts the keys whose earlier entries the pages have discarded.
+	outdated int
 }
 
 func startBackup(t *testing.T, b *bucket.Bucket, some *bucket.Selection) *backupClient {
@@ -37,6 +42,7 @@ func (c *backupClient) fetch() error {
 		return s
 	}
 	page, err := bucket.NextBackupPage(apptest.Context(c.t), c.bucket, c.some, c.cursor)
+	c.outdated += len(page.Outdated)
 	for _, key := range page.Outdated {
 		delete(c.saved, text(bucket.TermOf(key)))
 	}
@@ -137,6 +143,40 @@ func TestBackupIsInterruptedByNewEpoch(t *testing.T) {
 	b.Store().Driver.Resize(apptest.Context(t), 2, func(err error) { resized <- err })
 	require.NoError(t, <-resized)
 	require.ErrorIs(t, c.finish(), txn.ErrBackupInterrupted)
+}
+
+// Otherwise the transactions of the bucket would wait until the pause expires.
+func TestCleanStopEndsPauseOfItsBackup(t *testing.T) {
+	t.Parallel()
+	nodes := apptest.Cluster(t, 3)
+	stopping, staying := defaultBucketOf(nodes, 0), defaultBucketOf(nodes, 1)
+	startBackupThatWaitsInPause(t, stopping)
+	expect.Eventually(t, "the pause begins", func() bool { return bucket.IsPaused(t, staying) })
+
+	require.NoError(t, nodes.Store(0).Close())
+	require.False(t, bucket.IsPaused(t, staying))
+}
+
+// startBackupThatWaitsInPause leaves more changes for the pause than a node queues for its client.
+func startBackupThatWaitsInPause(t *testing.T, b *bucket.Bucket) {
+	setLargeKeys(t, b)
+	c := startBackup(t, b, nil)
+	for _, key := range largeKeys {
+		mustCommit(t, b, setSteps(strings.Repeat("1", 250_000), key)...)
+	}
+	fetchUntil := func(isDone func() bool) {
+		for !isDone() {
+			require.NoError(t, c.fetch())
+		}
+	}
+	fetchUntil(func() bool { return c.outdated > 0 }) // the backup is catching up
+	for i := range bucket.MaxPausedBytes>>20 + 8 {
+		_, err := put(b, bucket.Query{Key: fmt.Sprint("late", i), Value: make([]byte, 1<<20)})
+		require.NoError(t, err)
+	}
+	fetchUntil(func() bool {
+		return !slices.ContainsFunc(largeKeys, func(key string) bool { return c.saved[key] != "1" })
+	})
 }
 
 func TestAbandonedBackupsAreLimitedAndExpire(t *testing.T) {

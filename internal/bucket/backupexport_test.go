@@ -1,6 +1,22 @@
 package bucket
 
-const MaxBackups = maxBackups
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+)
+
+const MaxBackups, MaxPausedBytes = maxBackups, maxPausedBytes
+
+// IsPaused reports whether a backup makes the transactions of a bucket wait.
+func IsPaused(t *testing.T, b *Bucket) bool {
+	result, err := b.Run(t.Context(), paxos.Request{Kind: paxos.Get, Key: b.pauseKey}, driver.Retry)
+	require.NoError(t, err)
+	return result.Entry.Live()
+}
 
 // ExpireBackups lets the idle time of the waiting backups pass.
 func ExpireBackups(s *Store) {
