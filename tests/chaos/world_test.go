@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
@@ -40,8 +41,10 @@ type world struct {
 	t       *testing.T
 	o       *options
 	cluster *cluster.Cluster
-	random  *rand.Rand // for the faults
-	count   map[string]int
+	// clusterID is that of the bootstrap.
+	clusterID paxos.ClusterID
+	random    *rand.Rand // for the faults
+	count     map[string]int
 	// touches are the effects of the current faults of the network on the path from one machine to
 	// another.
 	touches map[int]func(from, to int) lan.Path
@@ -155,6 +158,7 @@ func newWorld(t *testing.T, o *options) *world {
 		w.forbidLostState(h.node)
 	}
 	w.waitSeats()
+	w.clusterID = w.hosts[0].node.Cluster().ID
 	return w
 }
 
@@ -399,9 +403,12 @@ func (w *world) seeVotes() {
 	}
 }
 
-func votes(n *cluster.Node) bool {
-	i := n.Cluster()
-	return i.Quorum && len(i.Unmerged) == 0 && (i.Voting || !slices.Contains(i.Members, n.Name))
+func votes(n *cluster.Node) bool { return votesOrIsSpare(n.Name, n.Cluster()) }
+
+// votesOrIsSpare reports whether a node has recovered, by its own view. One that has lost its state
+// is no member until it has replaced its former incarnation, but its name still has the seat.
+func votesOrIsSpare(name string, view agent.Cluster) bool {
+	return view.Quorum && len(view.Unmerged) == 0 && (view.Voting || !slices.Contains(view.Seats, name))
 }
 
 // recover waits until every node serves again after the last heal, and until all seats are taken.
@@ -428,6 +435,8 @@ func (w *world) recover() {
 	w.waitSeats()
 	w.seeVotes()
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")
+	require.Equal(w.t, w.clusterID, w.hosts[0].node.Cluster().ID,
+		"the nodes have bootstrapped a new cluster, although only a minority may lose its state")
 }
 
 // maxHarmlessStall is the longest delay of the run itself that excuses nothing.
