@@ -12,7 +12,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/cleanstop"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
 )
 
 // Store is a handle to one bucket of the cluster, through a node of this program. Start returns
@@ -37,18 +36,14 @@ var defaultStore = &Store{bucket: bucket.DefaultBucket}
 func Default() *Store { return defaultStore }
 
 // Of returns the store of an ergo node on which this program runs package app or sup. It returns
-// ErrClosed if the node has no store yet.
+// ErrClosed if no supervisor of either package has started on that node.
 //
-// A store needs sup.Cluster, which may start after the buckets. On a node that runs only buckets,
-// Of therefore waits up to a second before it fails. It succeeds while the node is still starting:
-// in the Init of a process, or if a loaded application has not started yet.
+// A store needs sup.Cluster, which may start after the buckets and after Of. Until then, the
+// handle's calls return an error that names the missing service. [Store.Err] checks that at once.
 func Of(n node.Node) (*Store, error) {
 	on := bucket.OfNode(n)
 	if on == nil {
 		return nil, fmt.Errorf("%w: no store runs on node %s; add app.New to its applications, or sup.Cluster to your supervisor", ErrClosed, n.Name())
-	}
-	if on.LacksClusterService() && !ergoext.IsStarting(n) && !on.AwaitClusterService() {
-		return nil, fmt.Errorf("%w: %s", ErrClosed, on.MissingClusterService())
 	}
 	return &Store{on: on, bucket: bucket.DefaultBucket}, nil
 }

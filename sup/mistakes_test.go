@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
@@ -105,50 +104,26 @@ func TestBucketLeavesNameToRestartingHost(t *testing.T) {
 	supervise(t, n, spec)
 }
 
-func TestOfPrecedesLoadedApplication(t *testing.T) {
-	t.Parallel()
-	n := apptest.Node(t, apptest.Application("early", sup.Bucket("jobs")))
-	_, err := n.ApplicationLoad(app.New(app.Options{Size: 1}))
-	require.NoError(t, err)
-	kv, err := paxoskv.Of(n)
-	require.NoError(t, err)
-	_, err = n.ApplicationStart(app.Name)
-	require.NoError(t, err)
-	put(t, kv.Bucket("jobs"), "k", 1)
-}
-
-// opener calls paxoskv.Of in its Init.
-type opener struct {
-	gen.Server
-	node  node.Node
-	store *paxoskv.Store
-	err   error
-}
-
-func (o *opener) Init(*gen.ServerProcess, ...etf.Term) error {
-	o.store, o.err = paxoskv.Of(o.node)
-	return nil
-}
-
+// The handle works once the program has started the service.
 func TestMissingClusterServiceIsNamed(t *testing.T) {
 	t.Parallel()
 	n := apptest.Node(t)
 	kind, echo := echoing()
-	early := &opener{node: n}
-	supervise(t, n, child(sup.Bucket("")), kind.Host(), child(early))
-	require.NoError(t, early.err, "a later child may be sup.Cluster")
+	supervise(t, n, child(sup.Bucket("")), kind.Host())
+	kv, err := paxoskv.Of(n)
+	require.NoError(t, err)
 
-	_, errOf := paxoskv.Of(n)
-	require.ErrorIs(t, errOf, paxoskv.ErrClosed)
-	_, errGet := early.store.Get(briefly(t), "k")
+	require.ErrorIs(t, kv.Err(), paxoskv.ErrClosed)
+	_, errGet := kv.Get(briefly(t), "k")
 	_, errCall := echo(briefly(t), n, "a", 1)
-	for _, err := range []error{errOf, errGet, errCall, early.store.Err(), early.store.WaitForQuorum(briefly(t))} {
+	for _, err := range []error{kv.Err(), errGet, errCall, kv.WaitForQuorum(briefly(t))} {
 		require.ErrorContains(t, err, "add sup.Cluster")
 		require.NotContains(t, err.Error(), "paxoskv.Start")
 	}
 
 	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})))
-	put(t, early.store, "k", 1)
+	require.NoError(t, kv.Err())
+	put(t, kv, "k", 1)
 	holds(t, apptest.Handle(t, n), "k", 1)
 }
 

@@ -30,19 +30,6 @@ func (s *Store) LacksClusterService() bool {
 	return !Shared[supervised](s).Load() && !s.Driver.Running() && !s.Driver.IsStopped()
 }
 
-// AwaitClusterService waits briefly while LacksClusterService is true, because another goroutine
-// may be starting the supervision tree. It reports whether the node has the service.
-func (s *Store) AwaitClusterService() bool {
-	const (
-		attempts = 200
-		interval = 5 * time.Millisecond
-	)
-	for i := 0; i < attempts && s.LacksClusterService(); i++ {
-		time.Sleep(interval)
-	}
-	return !s.LacksClusterService()
-}
-
 // MissingClusterService describes the mistake that LacksClusterService detects.
 func (s *Store) MissingClusterService() string {
 	return fmt.Sprintf("node %s runs no cluster service; add sup.Cluster to your supervisor, before the buckets", s.Name())

@@ -1,12 +1,9 @@
 package ergoext
 
 import (
-	"runtime"
-	"strings"
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
-	"github.com/ergo-services/ergo/node"
 )
 
 const (
@@ -37,27 +34,6 @@ func AwaitName(p gen.Process, name string) gen.Process {
 			return old
 		}
 	}
-}
-
-// IsStarting reports whether further processes of a node's supervision trees are expected to start.
-func IsStarting(n node.Node) bool {
-	return isInInit() || len(n.LoadedApplications()) > len(n.WhichApplications())
-}
-
-// isInInit reports whether the caller runs within the start of a process, such as its Init or the
-// Start of an application.
-func isInInit() bool {
-	const maxDepth = 128
-	callers := make([]uintptr, maxDepth)
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
-	for more := true; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		if strings.HasSuffix(frame.Function, "/ergo/node.(*core).spawn") {
-			return true
-		}
-	}
-	return false
 }
 
 // LinkAbove links p to its parent supervisor or application. The parent creates the same link, but
