@@ -83,11 +83,42 @@ func TestBucketKeepsItsNameFromKindOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	before, hosting, after := apptest.Store(t), apptest.Store(t), apptest.Store(t)
 	kind, _ := echoing()
-	first := spawn(t, before, "", sup.BucketWith("b", sup.BucketOptions{SupervisorName: kind.Name}))
+	first := spawn(t, before, "", sup.Bucket(kind.Name))
 	supervise(t, hosting, kind.Host())
 	second := spawn(t, after, "", sup.Bucket(kind.Name))
 	require.True(t, before.ProcessByName(kind.Name) == first)
 	require.True(t, after.ProcessByName(kind.Name) == second)
+}
+
+// A program may build the specification of a host, and start it only in another role.
+func TestSupervisorNameIsNeverYielded(t *testing.T) {
+	t.Parallel()
+	before, hosting, after := apptest.Store(t), apptest.Store(t), apptest.Store(t)
+	kind, _ := echoing()
+	options := sup.BucketOptions{SupervisorName: kind.Name}
+	first := spawn(t, before, "", sup.BucketWith("b", options))
+	spec := kind.Host()
+	second := spawn(t, after, "", sup.BucketWith("b", options))
+	requireNames := func() {
+		t.Helper()
+		require.True(t, before.ProcessByName(kind.Name) == first)
+		require.True(t, after.ProcessByName(kind.Name) == second)
+	}
+	requireNames()
+	supervise(t, hosting, spec)
+	requireNames()
+}
+
+func TestSupervisorNameOfKindIsLogged(t *testing.T) {
+	t.Parallel()
+	log := new(logs.Logs)
+	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(log, nil))}))
+	kind, _ := echoing()
+	kind.Host()
+	spawn(t, n, "", sup.BucketWith("b", sup.BucketOptions{SupervisorName: kind.Name}))
+	expect.Eventually(t, "the log names the clash", func() (bool, any) {
+		return strings.Contains(log.String(), "choose another SupervisorName"), log.String()
+	})
 }
 
 // The bucket restarts first, while the name of the host is free.

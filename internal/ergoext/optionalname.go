@@ -23,12 +23,14 @@ var optionalNames = struct {
 type OptionalName struct {
 	process gen.Process
 	name    string
-	onLoss  func()
+	// onLoss is nil for a name that is never yielded.
+	onLoss func()
 }
 
 // RegisterOptional gives p a name in addition to the one that it was spawned with. If an exiting
 // process has the name, it waits for it. onLoss is called if another process has the name after a
-// reservation. p must call Release before its loop returns.
+// reservation. If it is nil, reservations do not affect p. p must call Release before its loop
+// returns.
 func RegisterOptional(p gen.Process, name string, onLoss func()) (*OptionalName, error) {
 	n := &OptionalName{process: p, name: name, onLoss: onLoss}
 	var err error
@@ -44,9 +46,12 @@ func RegisterOptional(p gen.Process, name string, onLoss func()) (*OptionalName,
 	return n, nil
 }
 
+// yields reports whether a reservation of name applies to n.
+func (n *OptionalName) yields(name string) bool { return n.name == name && n.onLoss != nil }
+
 // register takes the name, or yields it if it is reserved. It is called with the mutex held.
 func (n *OptionalName) register() (err error) {
-	isReserved := optionalNames.reservations[n.name] > 0
+	isReserved := n.yields(n.name) && optionalNames.reservations[n.name] > 0
 	if !isReserved {
 		err = n.process.RegisterName(n.name)
 	} else if n.process.ProcessByName(n.name) != nil {
@@ -76,7 +81,7 @@ func Reserve(name string) (end func()) {
 	defer optionalNames.Unlock()
 	optionalNames.reservations[name]++
 	for n, isHeld := range optionalNames.wanted {
-		if n.name == name && isHeld {
+		if n.yields(name) && isHeld {
 			optionalNames.wanted[n] = false
 			_ = n.process.UnregisterName(name) // fails only if the process is exiting
 		}
@@ -93,7 +98,7 @@ func endReservation(name string) {
 		delete(optionalNames.reservations, name)
 	}
 	for n := range optionalNames.wanted {
-		if n.name == name && n.register() != nil {
+		if n.yields(name) && n.register() != nil {
 			delete(optionalNames.wanted, n)
 			n.onLoss()
 		}
