@@ -29,6 +29,9 @@ const (
 	// how long one must have had before its failure is a finding.
 	lateBound, enough = 2 * time.Second, 3 * time.Second
 	clockDoubt        = 50 * time.Millisecond
+	// contention is how many times longer than the mean call one on a contended key may take. It
+	// loses several rounds, and then waits for a permit; the usual factor is below 10.
+	contention = 20
 
 	never = math.MaxInt64
 	all   = -1 // machines
@@ -164,7 +167,7 @@ func (r *record) judge(allowance time.Duration) (findings []string, values, mort
 			find("a call without end", "%s", c)
 		case late > lateBound+allowance:
 			find("a call ended late", "%v after its time: %s", late, c)
-		case c.gaveUp && c.timeout >= int64(enough+allowance) && r.undisturbed(c):
+		case c.gaveUp && c.timeout >= int64(enough+allowance) && r.undisturbed(c) && c.timeout >= contention*r.latencyBeside(c):
 			find("a call failed though nothing was wrong", "%s", c)
 		}
 	}
@@ -303,6 +306,20 @@ func (r *record) undisturbed(c *call) bool {
 		}
 	}
 	return len(well) >= paxos.Quorum(r.size)+r.nodes-r.size
+}
+
+// latencyBeside returns the mean latency of the undisturbed calls of other keys that have succeeded
+// during a call, or 0 without any. It shows a saturated machine, which delays each step of a node
+// but not the run itself, because the scheduler prefers a process that mostly sleeps.
+func (r *record) latencyBeside(slow *call) int64 {
+	var sum, count int64
+	for _, c := range r.calls {
+		succeeded := c.outcome == found || c.outcome == absent
+		if succeeded && c.key != slow.key && slow.begin <= c.end && c.end <= slow.end && r.undisturbed(c) {
+			sum, count = sum+c.end-c.begin, count+1
+		}
+	}
+	return sum / max(count, 1)
 }
 
 // erasable is the earliest time at which what a put has put may be erased: when its process may be

@@ -46,6 +46,10 @@ func TestCheckerDetectsBadRecords(t *testing.T) {
 	vain := func() []*call {
 		return []*call{with(put(25, 30, "a", "", 0), func(c *call) { c.outcome, c.gaveUp = refused, true })}
 	}
+	// beside adds a successful call of another machine during the failed one.
+	beside := func(key string, latency time.Duration) []*call {
+		return append(vain(), with(get(26, 26, "", 0), func(c *call) { c.key, c.at, c.from, c.end = key, 1, 1, c.begin+int64(latency) }))
+	}
 	cut := func(a, b int, from, to int64) *disturbance {
 		return &disturbance{a: a, b: b, from: from * s, to: to * s}
 	}
@@ -89,6 +93,10 @@ func TestCheckerDetectsBadRecords(t *testing.T) {
 		{"failed, and was away itself", "", cuts{cut(0, all, 22, 24)}, nil, vain()},
 		{"failed, and two were away", "", cuts{cut(2, all, 24, 29), cut(1, 0, 29, 30)}, nil, vain()},
 		{"failed, and two others were apart", "", cuts{cut(2, 1, 24, 29)}, nil, vain()},
+		{"failed, and other keys were slow", "", nil, nil, beside("other", 300*time.Millisecond)},
+		{"failed, and other keys were fast", wrong, nil, nil, beside("other", 200*time.Millisecond)},
+		{"failed, and only its key was slow", wrong, nil, nil, beside("k", time.Second)},
+		{"failed, and a call was slow by a fault", wrong, cuts{cut(1, all, 24, 29)}, nil, beside("other", time.Second)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := record{calls: c.calls, disturbances: c.disturbances, clocks: c.clocks, nodes: 3, size: 3, healed: s}

@@ -23,7 +23,8 @@
 // Every node must serve within 5 s after the last heal. The retrying clients run under the
 // schedule, and then against a node that is paused or whose replies are dropped: a call with a
 // definite result must take effect before it returns, or never. If the machine stalls the run
-// itself for more than 0.5 s, all time limits grow by 30 times that stall.
+// itself for more than 0.5 s, all time limits grow by 30 times that stall. A timeout is also
+// excused if it is below 20 times the latency of the calls of other keys at that time.
 //
 // This suite adds real processes, disks, clocks and connections. It leaves to the simulator a
 // majority that restarts without its state, the events of watches, and how many members must
