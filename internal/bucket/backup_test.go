@@ -1,7 +1,6 @@
 package bucket_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -157,10 +156,11 @@ func TestCleanStopEndsPauseOfItsBackup(t *testing.T) {
 	require.False(t, bucket.IsPaused(t, staying))
 }
 
-// startBackupThatWaitsInPause leaves more changes for the pause than a node queues for its client.
+// startBackupThatWaitsInPause changes a key while the backup catches up, so it needs a pause.
 func startBackupThatWaitsInPause(t *testing.T, b *bucket.Bucket) {
 	setLargeKeys(t, b)
 	c := startBackup(t, b, nil)
+	bucket.StallBackupsInPause(b.Store())
 	for _, key := range largeKeys {
 		mustCommit(t, b, setSteps(strings.Repeat("1", 250_000), key)...)
 	}
@@ -170,10 +170,7 @@ func startBackupThatWaitsInPause(t *testing.T, b *bucket.Bucket) {
 		}
 	}
 	fetchUntil(func() bool { return c.outdated > 0 }) // the backup is catching up
-	for i := range bucket.MaxPausedBytes>>20 + 8 {
-		_, err := put(b, bucket.Query{Key: fmt.Sprint("late", i), Value: make([]byte, 1<<20)})
-		require.NoError(t, err)
-	}
+	mustCommit(t, b, setSteps("1", "late")...)
 	fetchUntil(func() bool {
 		return !slices.ContainsFunc(largeKeys, func(key string) bool { return c.saved[key] != "1" })
 	})

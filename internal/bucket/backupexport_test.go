@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-const MaxBackups, MaxPausedBytes = maxBackups, maxPausedBytes
+const MaxBackups = maxBackups
 
 // IsPaused reports whether a backup makes the transactions of a bucket wait.
 func IsPaused(t *testing.T, b *Bucket) bool {
@@ -25,5 +25,19 @@ func ExpireBackups(s *Store) {
 	defer all.mu.Unlock()
 	for _, r := range all.waiting {
 		r.idle.Reset(0)
+	}
+}
+
+// StallBackupsInPause makes the waiting backups block once their pause has begun, as they do behind
+// a slow client. They do not expire before their next page is requested.
+func StallBackupsInPause(s *Store) {
+	all := Shared[backups](s)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, r := range all.waiting {
+		r.idle.Stop()
+		r.pages.mu.Lock()
+		r.pages.pausedLimit = 0
+		r.pages.mu.Unlock()
 	}
 }

@@ -8,6 +8,10 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 )
 
+// maxQueuedBytes is how far a backup runs ahead of its client, and maxPausedBytes how far while
+// transactions wait.
+const maxQueuedBytes, maxPausedBytes = 2 * pageBytes, 32 * pageBytes
+
 // pageQueue passes the pages of a backup from its goroutine to one request at a time.
 type pageQueue struct {
 	// added and removed wake the request and the goroutine.
@@ -18,6 +22,8 @@ type pageQueue struct {
 	// lastKeys has the keys of the last page, because a page has a key only once.
 	lastKeys map[paxos.Key]bool
 	weight   int
+	// pausedLimit is maxPausedBytes, except in tests.
+	pausedLimit int
 	// hasProgressed is set if a quorum has replied since the last request began.
 	hasProgressed bool
 	isClosed      bool
@@ -25,7 +31,8 @@ type pageQueue struct {
 }
 
 func newPageQueue() *pageQueue {
-	return &pageQueue{added: make(chan struct{}, 1), removed: make(chan struct{}, 1), lastKeys: make(map[paxos.Key]bool)}
+	return &pageQueue{added: make(chan struct{}, 1), removed: make(chan struct{}, 1),
+		lastKeys: make(map[paxos.Key]bool), pausedLimit: maxPausedBytes}
 }
 
 func wake(waiter chan<- struct{}) {
@@ -76,10 +83,14 @@ func (q *pageQueue) pageFor(key paxos.Key) *BackupPage {
 	return &q.pages[len(q.pages)-1]
 }
 
-// awaitRoom waits until the queued pages weigh less than limit.
-func (q *pageQueue) awaitRoom(ctx context.Context, limit int) error {
+// awaitRoom waits until the queued pages weigh less than their limit.
+func (q *pageQueue) awaitRoom(ctx context.Context, isPaused bool) error {
 	for {
 		q.mu.Lock()
+		limit := maxQueuedBytes
+		if isPaused {
+			limit = q.pausedLimit
+		}
 		hasRoom := q.weight < limit
 		q.mu.Unlock()
 		if hasRoom {

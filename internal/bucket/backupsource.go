@@ -24,10 +24,6 @@ type backupSource struct {
 	step int
 }
 
-// maxQueuedBytes is how far a backup runs ahead of its client, and maxPausedBytes how far while
-// transactions wait.
-const maxQueuedBytes, maxPausedBytes = 2 * pageBytes, 32 * pageBytes
-
 // runBackup adds the selected keys of a bucket to pages.
 func runBackup(ctx context.Context, b *Bucket, some *Selection, pages *pageQueue) error {
 	if err := b.store.RequireSwaps(ctx, driver.Retry); err != nil {
@@ -93,11 +89,7 @@ func (s *backupSource) Inventories(ctx context.Context, from []paxos.Cursor) ([]
 }
 
 func (s *backupSource) Save(ctx context.Context, keys []paxos.Key, stage txn.BackupStage) ([]paxos.Rev, error) {
-	limit := maxQueuedBytes
-	if stage == txn.Paused {
-		limit = maxPausedBytes
-	}
-	if err := s.pages.awaitRoom(ctx, limit); err != nil {
+	if err := s.pages.awaitRoom(ctx, stage == txn.Paused); err != nil {
 		return nil, err
 	}
 	r := reading{keys: keys[:min(s.step, len(keys))]}
