@@ -676,8 +676,9 @@ t_watches_survive_code_reload(_) ->
     {ok, Watch} = paxos_kv:watch_all(),
     Modules = [list_to_atom(filename:basename(File, ".beam"))
                || File <- filelib:wildcard(filename:join(filename:dirname(code:which(paxos_kv)), "paxos_kv*.beam"))],
-    %% Each load and purge waits for all schedulers, which is slow on a busy machine.
-    Loaded = lists:filter(fun erlang:module_loaded/1, Modules),
+    %% Each load and purge waits for all schedulers, which is slow on a busy machine. No process of
+    %% this test runs the modules of entities, which are the majority.
+    Loaded = [M || M <- Modules, erlang:module_loaded(M), not lists:prefix("paxos_kv_entity", atom_to_list(M))],
     ok = code:atomic_load(Loaded),
     lists:foreach(fun code:purge/1, Loaded),
     ?assertEqual({paxos_kv, Watch, current}, next()),
