@@ -107,3 +107,10 @@ func TestExcerptKeepsAssertionBetweenLogs(t *testing.T) {
 	require.Regexp(t, "(?s)^assertion\n.*result\n", short)
 	require.Less(t, strings.Count(short, "\n"), 2*maxLines)
 }
+
+// The logs of Erlang nodes and of ergo have other formats than those of the store.
+func TestExcerptOmitsLogsOfAnyFormat(t *testing.T) {
+	log := "    a_test.go:2: log of erlang1:\n" + strings.Repeat("        =WARNING REPORT====\n        \n", maxLines)
+	cause := "    a_test.go:1: violations:\n        a call has failed\n"
+	require.Regexp(t, "^"+cause+cause+`--- FAIL\n\[an excerpt`, excerpt(cause+log+cause+log+"--- FAIL\n"))
+}

@@ -11,8 +11,27 @@ import (
 // maxLines limits the output of one test in the report. The console has all of it.
 const maxLines = 120
 
-// nodeLog matches the lines that a test copies from the logs of its nodes.
-var nodeLog = regexp.MustCompile(`^ +(time=|--- process )|: log of `)
+var (
+	// nodeLog matches the lines that a test copies from the logs of the store's nodes.
+	nodeLog = regexp.MustCompile(`^ +(time=|--- process )`)
+	// logHeading matches the first line of a message that has the log of a node in any format.
+	logHeading = regexp.MustCompile(`: log of `)
+)
+
+// withoutLogs removes the logs of nodes. go test indents a message's lines more than its first.
+func withoutLogs(lines []string) (rest []string) {
+	inLog, headingIndent := false, 0
+	for _, line := range lines {
+		indent := len(line) - len(strings.TrimLeft(line, " "))
+		if !inLog || indent <= headingIndent {
+			inLog, headingIndent = logHeading.MatchString(line), indent
+		}
+		if !inLog && !nodeLog.MatchString(line) {
+			rest = append(rest, line)
+		}
+	}
+	return rest
+}
 
 // excerpt shortens long output: first by the logs of the nodes, and then by its middle.
 func excerpt(output string) string {
@@ -21,7 +40,7 @@ func excerpt(output string) string {
 	if total <= maxLines {
 		return output
 	}
-	lines = slices.DeleteFunc(lines, nodeLog.MatchString)
+	lines = withoutLogs(lines)
 	if len(lines) > maxLines {
 		lines = slices.Replace(lines, maxLines/2, len(lines)-maxLines/2, "[...]\n")
 	}
