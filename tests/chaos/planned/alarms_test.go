@@ -29,7 +29,7 @@ func (w *world) alarmJournal() string { return filepath.Join(w.dir, "alarms") }
 func (w *world) startAlarms() {
 	var err error
 	w.alarms, err = alarms.Start(alarms.Cluster{Journal: w.alarmJournal(), WithErlang: true,
-		Send: w.callTimer, Command: w.backUpOrRestore, Lead: alarms.NoLead}, *seed)
+		Send: w.callTimer, Command: w.backUpOrRestore, Lead: alarms.NoLead, Throttle: w.awaitCapacity}, *seed)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.alarms.Close)
 }

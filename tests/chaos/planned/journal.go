@@ -121,6 +121,8 @@ func ParseEvent(line string) (Event, error) {
 // The files in the directory of a run.
 const (
 	JournalFile = "journal"
+	// OverloadFile exists while the machine is overloaded.
+	OverloadFile = "overload"
 	// OutageFile exists while all nodes stop. It names the node whose instances are slow to stop.
 	OutageFile = "outage"
 	// ChainsFile exists while the endless chains of casts continue.

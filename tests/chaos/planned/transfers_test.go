@@ -24,7 +24,7 @@ func (w *world) transferJournal() string { return filepath.Join(w.dir, "transfer
 func (w *world) startTransfers() {
 	var err error
 	w.transfers, err = transfers.Start(transfers.Cluster{Journal: w.transferJournal(), WithErlang: true,
-		Callers: w.transferCallers, HasExited: w.hasExited, BackUp: w.takeBackup,
+		Callers: w.transferCallers, HasExited: w.hasExited, BackUp: w.takeBackup, Throttle: w.awaitCapacity,
 		Clocks: transfers.Clocks{Lead: alarms.NoLead, Lag: alarms.NoLead}}, *seed)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.transfers.Close)

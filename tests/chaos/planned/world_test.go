@@ -100,6 +100,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 	w.write(HotFile, w.hotID())
 	w.http = newHTTPClient(t)
 	t.Cleanup(w.cleanup)
+	w.signalOverload()
 
 	for i := range w.size {
 		w.launch(w.newNode([]role{embedded, standalone}[i%2]))
@@ -257,6 +258,7 @@ func (w *world) repeat(client, activity string, meanPause time.Duration, round f
 			for time.Now().Before(end) && checks == w.progressChecks.Load() {
 				time.Sleep(min(100*time.Millisecond, time.Until(end)))
 			}
+			w.awaitCapacity(w.t.Context())
 		}
 	})
 }

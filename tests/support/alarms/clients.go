@@ -31,6 +31,9 @@ func (r *Run) useTimer(id string, random *rand.Rand) {
 		r.awaitFirings(id)
 		sleep.For(r.ctx, time.Until(at))
 		r.pauseUntil(at.Add(maxPostponement))
+		if r.cluster.Throttle != nil {
+			r.cluster.Throttle(r.ctx)
+		}
 	}
 }
 

@@ -30,6 +30,8 @@ type Cluster struct {
 	// Command runs cmd/node on the cluster. Any status but 0 is an error.
 	Command func(input string, args ...string) (output string, _ error)
 	Lead    Lead
+	// Throttle, if it is set, may delay a client before it sets a new alarm.
+	Throttle func(context.Context)
 }
 
 // Run is a running workload with its checker.

@@ -41,6 +41,9 @@ func (r *Run) transferRepeatedly(random *rand.Rand) {
 			pause = endPause
 		}
 		sleep.For(r.ctx, upTo(random, 2*pause))
+		if r.cluster.Throttle != nil {
+			r.cluster.Throttle(r.ctx)
+		}
 	}
 }
 

@@ -40,6 +40,8 @@ type Cluster struct {
 	// SkipTo, if it is set, is called at the end with the time of the latest message, which a wrong
 	// clock may have put far into the future.
 	SkipTo func(time.Time)
+	// Throttle, if it is set, may delay the next round of transfers.
+	Throttle func(context.Context)
 }
 
 // Run is a running workload with its checker.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
+	"github.com/paxoskv/paxoskv/internal/sleep"
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 )
@@ -57,7 +58,7 @@ func (c *clients) start() {
 		return floodSender.call(ctx, c.node, anyID("inbox"), message{Work: 20, Flood: true})
 	})
 	for range hotClients {
-		c.repeatWithPause("hot entity", time.Millisecond, c.callHotEntity)
+		c.repeatWithPause("hot entity", func() { time.Sleep(time.Millisecond) }, c.callHotEntity)
 	}
 	c.untilStop("watch", c.watch)
 	c.untilStop("holder", c.hold)
@@ -71,13 +72,21 @@ func isRefusal(err error) bool {
 		(errors.Is(err, paxoskv.ErrClosed) || errors.Is(err, entity.ErrUnavailable))
 }
 
-// repeat runs rounds of an activity. It hardly pauses during the stop, so that calls are in flight
-// in each of its steps.
+// repeat runs rounds of an activity.
 func (c *clients) repeat(activity string, round func(context.Context) error) {
-	c.repeatWithPause(activity, meanPause, round)
+	c.repeatWithPause(activity, pauseBetweenRounds, round)
 }
 
-func (c *clients) repeatWithPause(activity string, mean time.Duration, round func(context.Context) error) {
+// pauseBetweenRounds hardly pauses during the stop, so that calls are in flight in each step of it.
+func pauseBetweenRounds() {
+	sleep.For(stopping, rand.N(2*meanPause))
+	planned.AwaitCapacity(stopping, *runDir)
+	if isStopping() {
+		time.Sleep(rand.N(2 * stopPause))
+	}
+}
+
+func (c *clients) repeatWithPause(activity string, pause func(), round func(context.Context) error) {
 	c.running.Go(func() {
 		for {
 			ctx, cancel := context.WithTimeout(context.Background(), roundTimeout)
@@ -87,11 +96,7 @@ func (c *clients) repeatWithPause(activity string, mean time.Duration, round fun
 				return
 			}
 			journal.Report(activity, err)
-			select {
-			case <-time.After(rand.N(2 * mean)):
-			case <-stopping:
-				time.Sleep(rand.N(2 * stopPause))
-			}
+			pause()
 		}
 	})
 }

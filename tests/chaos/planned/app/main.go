@@ -62,18 +62,11 @@ var (
 
 var (
 	journal planned.Journal
-	// stopping is closed before the node may refuse a call.
-	stopping = make(chan struct{})
+	// stopping is done before the node may refuse a call.
+	stopping, beginStop = context.WithCancel(context.Background())
 )
 
-func isStopping() bool {
-	select {
-	case <-stopping:
-		return true
-	default:
-		return false
-	}
-}
+func isStopping() bool { return stopping.Err() != nil }
 
 func main() {
 	flag.Parse()
@@ -140,7 +133,7 @@ func startNode(name string) node.Node {
 
 // stop stops the node in one of the ways that the manual calls clean. The clients continue.
 func stop(n node.Node, kv *paxoskv.Store) {
-	close(stopping)
+	beginStop()
 	switch *stopWay {
 	case "hosts":
 		must(n.ApplicationStop(applicationName))

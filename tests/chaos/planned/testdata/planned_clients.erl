@@ -8,6 +8,8 @@
 -define(TIMEOUT, 20000).
 -define(OPTIONS, [{timeout, ?TIMEOUT}]).
 -define(MEAN_PAUSE, 400).
+-define(OVERLOAD_POLL, 400).
+-define(MAX_OVERLOAD_POLLS, 10).
 -define(ID_COUNT, 12).
 
 -spec start() -> [pid()].
@@ -53,7 +55,19 @@ repeat(Activity, Round) ->
             planned_journal:fail(Activity, {Reason, hd(Stack)})
     end,
     timer:sleep(rand:uniform(2 * ?MEAN_PAUSE)),
+    await_capacity(?MAX_OVERLOAD_POLLS),
     repeat(Activity, Round).
+
+%% AwaitCapacity of ../overload.go. A node that stops keeps its calls in flight.
+await_capacity(Polls) ->
+    IsOverloaded = filelib:is_file(planned_journal:path("overload")),
+    case IsOverloaded andalso Polls > 0 andalso not planned_app:is_stopping() of
+        true ->
+            timer:sleep(?OVERLOAD_POLL div 2 + rand:uniform(?OVERLOAD_POLL)),
+            await_capacity(Polls - 1);
+        false ->
+            ok
+    end.
 
 increment() ->
     Key = <<"counter/", (atom_to_binary(node()))/binary>>,

@@ -1,0 +1,33 @@
+package planned
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/sleep"
+)
+
+// The clients can saturate a slow machine. The nodes then exceed the product's timeouts, and calls
+// fail for a reason that is not an operation. So a client delays its next round while the machine
+// is overloaded. No call is excused, and none is delayed once it has begun.
+
+const (
+	// maxOverloadDelay bounds the delay of one round, so that every client keeps making calls.
+	maxOverloadDelay = 4 * time.Second
+	// overloadPoll is the mean time between two checks by a delayed client.
+	overloadPoll = 400 * time.Millisecond
+)
+
+// AwaitCapacity waits while the directory of a run has OverloadFile, for at most maxOverloadDelay.
+func AwaitCapacity(ctx context.Context, dir string) {
+	ctx, cancel := context.WithTimeout(ctx, maxOverloadDelay)
+	defer cancel()
+	for {
+		_, err := os.Stat(filepath.Join(dir, OverloadFile))
+		if err != nil || !sleep.Jittered(ctx, overloadPoll) {
+			return
+		}
+	}
+}
