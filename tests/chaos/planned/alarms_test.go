@@ -3,6 +3,7 @@
 package planned
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,9 +30,18 @@ func (w *world) alarmJournal() string { return filepath.Join(w.dir, "alarms") }
 func (w *world) startAlarms() {
 	var err error
 	w.alarms, err = alarms.Start(alarms.Cluster{Journal: w.alarmJournal(), WithErlang: true,
-		Send: w.callTimer, Command: w.backUpOrRestore, Lead: alarms.NoLead, Throttle: w.awaitCapacity}, *seed)
+		Send: w.callTimer, Command: w.backUpOrRestore, Lead: alarms.NoLead, Throttle: w.throttleAlarms}, *seed)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.alarms.Close)
+}
+
+// throttleAlarms delays a client of the alarms longer than the others. Those clients cause most
+// writes, and no operation waits for their progress.
+func (w *world) throttleAlarms(ctx context.Context) {
+	const delays = 5
+	for range delays {
+		w.awaitCapacity(ctx)
+	}
 }
 
 // callTimer passes a request to a Go application, which reports a failed call.

@@ -20,14 +20,17 @@ const (
 	overloadPoll = 400 * time.Millisecond
 )
 
-// AwaitCapacity waits while the directory of a run has OverloadFile, for at most maxOverloadDelay.
+// IsOverloaded reports whether the directory of a run has OverloadFile.
+func IsOverloaded(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, OverloadFile))
+	return err == nil
+}
+
+// AwaitCapacity waits while the machine is overloaded, for at most maxOverloadDelay.
 func AwaitCapacity(ctx context.Context, dir string) {
 	ctx, cancel := context.WithTimeout(ctx, maxOverloadDelay)
 	defer cancel()
-	for {
-		_, err := os.Stat(filepath.Join(dir, OverloadFile))
-		if err != nil || !sleep.Jittered(ctx, overloadPoll) {
-			return
-		}
+	for ctx.Err() == nil && IsOverloaded(dir) {
+		sleep.Jittered(ctx, overloadPoll)
 	}
 }

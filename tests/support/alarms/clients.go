@@ -31,9 +31,7 @@ func (r *Run) useTimer(id string, random *rand.Rand) {
 		r.awaitFirings(id)
 		sleep.For(r.ctx, time.Until(at))
 		r.pauseUntil(at.Add(maxPostponement))
-		if r.cluster.Throttle != nil {
-			r.cluster.Throttle(r.ctx)
-		}
+		r.throttle()
 	}
 }
 
@@ -65,6 +63,12 @@ func upTo(random *rand.Rand, d time.Duration) time.Duration {
 func (r *Run) pauseUntil(t time.Time) {
 	if !r.isOver() {
 		sleep.For(r.ctx, time.Until(t))
+	}
+}
+
+func (r *Run) throttle() {
+	if r.cluster.Throttle != nil {
+		r.cluster.Throttle(r.ctx)
 	}
 }
 

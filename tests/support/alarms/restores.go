@@ -35,6 +35,7 @@ func (r *Run) restoreRepeatedly() {
 		r.command(backup, "restore", "--overwrite")
 		r.noteAll(ids, restored)
 		r.awaitFirings(ids...)
+		r.throttle()
 	}
 }
 

@@ -30,7 +30,7 @@ type Cluster struct {
 	// Command runs cmd/node on the cluster. Any status but 0 is an error.
 	Command func(input string, args ...string) (output string, _ error)
 	Lead    Lead
-	// Throttle, if it is set, may delay a client before it sets a new alarm.
+	// Throttle, if it is set, may delay a client before it sets new alarms.
 	Throttle func(context.Context)
 }
 

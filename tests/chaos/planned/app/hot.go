@@ -21,7 +21,21 @@ const (
 	hotClients, hotCalls = 2, 8
 	// hotWork is how long one handler of each round takes, which limits the load on the machine.
 	hotWork = 80 * time.Millisecond
+	// These replace hotCalls and hotWork while the machine is overloaded. A pause would leave the
+	// entity without queued calls.
+	overloadCalls, overloadWork = 3, 200 * time.Millisecond
 )
+
+// hotRound returns the requests of a round.
+func hotRound() []batching.Request {
+	calls, work := hotCalls, hotWork
+	if planned.IsOverloaded(*runDir) {
+		calls, work = overloadCalls, overloadWork
+	}
+	requests := make([]batching.Request, calls)
+	requests[0].Work = work
+	return requests
+}
 
 // callHotEntity makes a round of calls. It returns a refusal only if no call has failed.
 func (c *clients) callHotEntity(ctx context.Context) error {
@@ -30,7 +44,8 @@ func (c *clients) callHotEntity(ctx context.Context) error {
 		return err
 	}
 	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
-	requests, errs := [hotCalls]batching.Request{{Work: hotWork}}, make([]error, hotCalls)
+	requests := hotRound()
+	errs := make([]error, len(requests))
 	var calls sync.WaitGroup
 	for i, request := range requests {
 		method := batching.DrawMethod(random)
