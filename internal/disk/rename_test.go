@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // clusterOf is the state of a member of a, b and c. d has got a vote for a seat.
@@ -212,36 +213,41 @@ func TestRenameIsAtomicOnPowerFailure(t *testing.T) {
 		count, length int
 		isOneBatch    bool
 	}{{20, 2000, true}, {2, maxRenamingBytes, false}} {
-		all := append(votes(c.count, c.length), record("untied", 1, 10), paxos.Write{Kind: paxos.WriteMember, Member: clusterOf("a@1")})
-		for _, w := range all[:c.count] {
-			w.Record.Held.Entry.Ties = []paxos.Tie{{Kind: paxos.TieNode, Node: "b@1", Creation: 4}}
-		}
-		initial, want := vfstest.New(vfstest.Options{}), stateAfter(all)
-		s, _, err := tryStart(initial, "a@1", 100)
-		require.NoError(t, err)
-		require.NoError(t, s.Append(all))
-		require.NoError(t, s.Close())
-		isDone := false
-		rename := func(fsys *vfstest.FS) error {
-			_, err := renameWith(simulatedDir, moved, onSimulated(fsys))
-			isDone = err == nil
-			return err
-		}
-		crashEverywhere(t, initial, rename, func(fsys *vfstest.FS) {
-			_, got, err := tryStart(fsys, "a@1", 1)
-			if err == nil {
-				require.False(t, isDone)
-				require.Equal(t, want, got)
-				return
+		t.Run(fmt.Sprintf("%d values of %d", c.count, c.length), func(t *testing.T) {
+			if !c.isOneBatch { // it takes longer than all quick tests of the package together
+				parts.Long(t)
 			}
-			require.ErrorIs(t, err, ErrOtherNode)
-			if !isDone && !c.isOneBatch {
-				_, err = renameWith(simulatedDir, moved, onSimulated(fsys))
-				require.NoError(t, err)
+			all := append(votes(c.count, c.length), record("untied", 1, 10), paxos.Write{Kind: paxos.WriteMember, Member: clusterOf("a@1")})
+			for _, w := range all[:c.count] {
+				w.Record.Held.Entry.Ties = []paxos.Tie{{Kind: paxos.TieNode, Node: "b@1", Creation: 4}}
 			}
-			_, got, err = tryStart(fsys, "z@2", 1)
+			initial, want := vfstest.New(vfstest.Options{}), stateAfter(all)
+			s, _, err := tryStart(initial, "a@1", 100)
 			require.NoError(t, err)
-			require.Equal(t, ended(want), got[1:])
+			require.NoError(t, s.Append(all))
+			require.NoError(t, s.Close())
+			isDone := false
+			rename := func(fsys *vfstest.FS) error {
+				_, err := renameWith(simulatedDir, moved, onSimulated(fsys))
+				isDone = err == nil
+				return err
+			}
+			crashEverywhere(t, initial, rename, func(fsys *vfstest.FS) {
+				_, got, err := tryStart(fsys, "a@1", 1)
+				if err == nil {
+					require.False(t, isDone)
+					require.Equal(t, want, got)
+					return
+				}
+				require.ErrorIs(t, err, ErrOtherNode)
+				if !isDone && !c.isOneBatch {
+					_, err = renameWith(simulatedDir, moved, onSimulated(fsys))
+					require.NoError(t, err)
+				}
+				_, got, err = tryStart(fsys, "z@2", 1)
+				require.NoError(t, err)
+				require.Equal(t, ended(want), got[1:])
+			})
 		})
 	}
 }
