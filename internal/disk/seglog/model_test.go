@@ -25,6 +25,10 @@ var modelSeeds = flag.Uint64("model.seeds", 200, "the number of seeds of TestMod
 
 const quickSeeds, stepsPerSeed = 45, 300
 
+// raceSeeds is the number of seeds in "make race". A commit reads the records that it replaces on
+// several goroutines. In these seeds, those find equal hashes, values with pieces, and an error.
+const raceSeeds = 15
+
 // events are what the seeds must reach together.
 var events = []string{
 	"a segment is removed", "a segment is recycled", "a kill is carried", "a segment is cleaned in parts",
@@ -39,9 +43,12 @@ var events = []string{
 
 func TestModel(t *testing.T) {
 	seen := runSeeds(t, 1, quickSeeds)
-	for _, event := range events {
-		require.Positive(t, seen[event], event)
-	}
+	t.Run("events", func(t *testing.T) {
+		parts.Repetition(t)
+		for _, event := range events {
+			require.Positive(t, seen[event], event)
+		}
+	})
 }
 
 func TestModelWithMoreSeeds(t *testing.T) {
@@ -53,7 +60,13 @@ func TestModelWithMoreSeeds(t *testing.T) {
 func runSeeds(t *testing.T, first, count uint64) map[string]int {
 	seen := map[string]int{}
 	for seed := first; seed < first+count; seed++ {
-		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newSchedule(t, seed, seen).run() }) {
+		hasPassed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed > raceSeeds {
+				parts.Repetition(t)
+			}
+			newSchedule(t, seed, seen).run()
+		})
+		if !hasPassed {
 			t.FailNow()
 		}
 	}

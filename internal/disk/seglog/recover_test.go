@@ -14,6 +14,7 @@ import (
 // short history, starts the log, and cuts the power at each call of the start and of the next
 // batch.
 func TestPowerCutAfterEachInterruptedCall(t *testing.T) {
+	parts.Repetition(t)
 	for name, c := range map[string]struct {
 		err error
 		end func(*vfstest.FS)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk/fault"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 var repairRounds = flag.Uint64("repair.rounds", 2, "how often TestEveryDamageIsRepaired tries each case")
@@ -45,22 +46,31 @@ var placeKinds = append([]string{"head", "kills", "about", "last header"}, harml
 
 func TestEveryDamageIsRepaired(t *testing.T) {
 	seen, seed := map[string]int{}, uint64(0)
-	for range *repairRounds {
+	for round := range *repairRounds {
 		for _, kind := range placeKinds {
 			for i, f := range faults {
 				for _, isRunning := range []bool{false, true} {
 					seed++
 					name := fmt.Sprintf("%d: %s, %s, running %t", seed, f.name, kind, isRunning)
-					if !t.Run(name, func(t *testing.T) { newTrial(t, seed, seen).run(kind, i, isRunning) }) {
+					hasPassed := t.Run(name, func(t *testing.T) {
+						if round > 0 || !isRunning {
+							parts.Repetition(t)
+						}
+						newTrial(t, seed, seen).run(kind, i, isRunning)
+					})
+					if !hasPassed {
 						t.FailNow()
 					}
 				}
 			}
 		}
 	}
-	for _, event := range []string{"a loss", "a damaged value", "a lost record", "a crash finds a loss", "an outdated record"} {
-		require.Positive(t, seen[event], event)
-	}
+	t.Run("events", func(t *testing.T) {
+		parts.Repetition(t)
+		for _, event := range []string{"a loss", "a damaged value", "a lost record", "a crash finds a loss", "an outdated record"} {
+			require.Positive(t, seen[event], event)
+		}
+	})
 }
 
 // A trial damages a log once, and plays its owner until all is repaired.

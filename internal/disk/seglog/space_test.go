@@ -120,6 +120,9 @@ func TestFullVolumeTakesOverwritesAndDeletions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			forShapes(t, func(t *testing.T, s shape) {
+				if s != quickShapes[0] { // its batches are long enough for concurrent reads
+					parts.Repetition(t)
+				}
 				b := newBench(t, vfstest.Options{Size: s.volume}, Options{})
 				fill(b, s)
 				b.overwrite(s, len(b.want.records), b.nominalReserve())
@@ -165,6 +168,7 @@ func TestEvenlySpreadGarbageDoesNotStopCleaner(t *testing.T) {
 // The garbage that is not worth cleaning is no room. Short segments make it a large share. With
 // the usual ones it exceeds the reserve from some tens of gigabytes on.
 func TestLogOfManySegmentsHasTheRoomThatItReports(t *testing.T) {
+	parts.Repetition(t)
 	for _, stateBytes := range []int{0, 1000} {
 		for _, s := range []shape{{6 * miB, 300, 8}, {6 * miB, 4 * kiB, 1}, {6 * miB, 40 * kiB, 1}} {
 			t.Run(fmt.Sprintf("values of %d, state of %d", s.value, stateBytes), func(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package parts skips optional tests and logs the reason: tests that need more than Go unless
-// PAXOSKV_REQUIRE selects them, and slow tests in "make test".
+// PAXOSKV_REQUIRE selects them, slow tests in "make test", and repetitions in "make race".
 package parts
 
 import (
@@ -15,6 +15,8 @@ const (
 	requireEnv = "PAXOSKV_REQUIRE"
 	// quickEnv is set by "make test". Without it, go test runs all tests of a package.
 	quickEnv = "PAXOSKV_QUICK"
+	// quickRace is the value of quickEnv in "make race".
+	quickRace = "race"
 )
 
 // Part is a group of tests with a common prerequisite, named as in PAXOSKV_REQUIRE.
@@ -72,5 +74,14 @@ func Long(t testing.TB) {
 	t.Helper()
 	if os.Getenv(quickEnv) != "" {
 		t.Skip("skipped: slow; run it with make check")
+	}
+}
+
+// Repetition skips the test in "make race", where it would take ten times as long. It is for a case
+// of a search whose goroutines, if it starts any, run only code that the remaining cases run too.
+func Repetition(t testing.TB) {
+	t.Helper()
+	if os.Getenv(quickEnv) == quickRace {
+		t.Skip("skipped: has no further concurrent code for the race detector; run it with make test")
 	}
 }

@@ -31,3 +31,12 @@ func TestLongSkipsInQuickMode(t *testing.T) {
 	t.Setenv(quickEnv, "1")
 	require.False(t, runs(t, Long))
 }
+
+func TestRepetitionSkipsOnlyInRaceMode(t *testing.T) {
+	for mode, want := range map[string]bool{"": true, "1": true, quickRace: false} {
+		t.Setenv(quickEnv, mode)
+		require.Equal(t, want, runs(t, Repetition), mode)
+	}
+	t.Setenv(quickEnv, quickRace)
+	require.False(t, runs(t, Long))
+}
