@@ -6,6 +6,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"sync"
 	"testing"
 
@@ -24,6 +25,8 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir)
 	programDir = dir
+	// The type checks of the edits would spend much of their time in the garbage collector.
+	debug.SetGCPercent(400)
 	m.Run()
 }
 

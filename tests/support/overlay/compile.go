@@ -1,7 +1,6 @@
 package overlay
 
 import (
-	"cmp"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -9,19 +8,23 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
-// unedited has the types of the packages that edited ones import, by the directory of their module.
+// unedited has what the calls of Compile share: the types of the packages that edited ones import,
+// by the directory of their module, and the syntax of each package's files, by its directory.
 var unedited = struct {
 	sync.Mutex
 	files     *token.FileSet
 	importers map[string]types.Importer
-}{files: token.NewFileSet(), importers: make(map[string]types.Importer)}
+	syntax    map[string]map[string]*ast.File
+}{files: token.NewFileSet(), importers: map[string]types.Importer{}, syntax: map[string]map[string]*ast.File{}}
 
 // Compile applies edits, and checks the types of the packages of dir whose Go files they change,
 // each against the unedited others. That takes a fraction of the time of a build.
@@ -47,11 +50,14 @@ func Compile(temp, dir string, edits []Edit) error {
 		}
 		unedited.importers[dir] = importer.ForCompiler(unedited.files, "gc", exports)
 	}
+	isChecked := make(map[string]bool)
 	for _, e := range edits {
-		if filepath.Ext(e.File) != ".go" || strings.HasPrefix(e.File, GoRoot) {
+		pkg := filepath.Join(dir, filepath.Dir(e.File))
+		if filepath.Ext(e.File) != ".go" || strings.HasPrefix(e.File, GoRoot) || isChecked[pkg] {
 			continue
 		}
-		if err := checkTypes(filepath.Join(dir, filepath.Dir(e.File)), edited, unedited.importers[dir]); err != nil {
+		isChecked[pkg] = true
+		if err := checkTypes(pkg, edited, unedited.importers[dir]); err != nil {
 			return fmt.Errorf("the edit of %s does not compile: %w", e.File, err)
 		}
 	}
@@ -60,27 +66,41 @@ func Compile(temp, dir string, edits []Edit) error {
 
 // checkTypes checks the package in a directory, using the edited copies of its files.
 func checkTypes(dir string, edited map[string]string, imports types.Importer) error {
-	p, err := build.ImportDir(dir, 0)
+	originals, err := parsePackage(dir)
 	if err != nil {
 		return err
 	}
-	paths := make(map[string]bool)
-	for _, name := range p.GoFiles {
-		paths[filepath.Join(dir, name)] = true
-	}
-	for path := range edited { // an edit may add a file
+	parsed := maps.Clone(originals)
+	for path, copied := range edited { // an edit may add a file
 		if filepath.Dir(path) == dir && filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go") {
-			paths[path] = true
+			parsed[path], err = parser.ParseFile(unedited.files, copied, nil, parser.SkipObjectResolution)
+			if err != nil {
+				return err
+			}
 		}
 	}
-	var parsed []*ast.File
-	for path := range paths {
-		f, err := parser.ParseFile(unedited.files, cmp.Or(edited[path], path), nil, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		parsed = append(parsed, f)
-	}
-	_, err = (&types.Config{Importer: imports}).Check(dir, unedited.files, parsed, nil)
+	_, err = (&types.Config{Importer: imports}).Check(dir, unedited.files, slices.Collect(maps.Values(parsed)), nil)
 	return err
+}
+
+// parsePackage returns the unedited files of the package in a directory, by path. It parses them
+// only once, because hundreds of mutants edit the same few packages.
+func parsePackage(dir string) (map[string]*ast.File, error) {
+	if parsed := unedited.syntax[dir]; parsed != nil {
+		return parsed, nil
+	}
+	p, err := build.ImportDir(dir, 0)
+	if err != nil {
+		return nil, err
+	}
+	parsed := make(map[string]*ast.File)
+	for _, name := range p.GoFiles {
+		path := filepath.Join(dir, name)
+		parsed[path], err = parser.ParseFile(unedited.files, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+	}
+	unedited.syntax[dir] = parsed
+	return parsed, nil
 }
