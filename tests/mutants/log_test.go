@@ -14,6 +14,10 @@ var logModel = ofLog("TestModel")
 // logRecovery finds the faults that show only after two crashes, or in one of few calls.
 func logRecovery(after string) check { return ofLog("TestPowerCutAfterEachInterruptedCall$/^" + after) }
 
+// longestOverwrites has only the values of 12 MiB. The shorter ones take ten seconds, and pass with
+// most faults.
+var longestOverwrites = ofLog("TestLongOverwritesKeepReserveFromAnotherProgram$/^12582912")
+
 // badStart is a start that refuses a log after a crash, or finds contents that are not possible.
 const badStart = "a start is wrong"
 
@@ -165,10 +169,10 @@ var logSpace = []fault{
 		ofLog("TestFullVolumeTakesOverwritesAndDeletions$/^a_greedy_program$/^3_MiB.*"), "disk full"},
 	{"a long value that needs one file",
 		inLog("space.go", "		if d.divisible > 0 {\n", "		if false {\n"),
-		ofLog("TestLongOverwritesKeepReserveFromAnotherProgram"), "disk full"},
+		longestOverwrites, "disk full"},
 	{"a reserve that is shorter than a value",
 		inLog("reserve.go", "longest := l.longestValue()", "longest := int64(0)"),
-		ofLog("TestLongOverwritesKeepReserveFromAnotherProgram"), "disk full"},
+		longestOverwrites, "disk full"},
 	{"room that includes what the cleaner cannot free",
 		inLog("space.go", "s.Used-l.withheld()", "s.Used-l.reserveSize()"),
 		ofLog("TestLogOfManySegmentsHasTheRoomThatItReports"), "the reported room is missing"},

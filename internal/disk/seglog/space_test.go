@@ -321,25 +321,27 @@ func TestLongOverwritesKeepReserveFromAnotherProgram(t *testing.T) {
 	parts.Long(t)
 	const liveBytes = 30 * miB
 	for seed, valueBytes := range []int{70_000, 500_000, miB, 1_500_000, 3 * miB, 12 * miB} {
-		b := newBench(t, vfstest.Options{Size: 180 * miB, Seed: uint64(seed)}, Options{})
-		keys, value := liveBytes/valueBytes, strings.Repeat(noise, 3)[:valueBytes]
-		for key := range keys {
-			b.commit(put(key, value))
-		}
-		b.fs.TakeFreeSpace(true)
-		owned := b.Space().Files
-		for i := 0; i*valueBytes < 4*liveBytes; i++ {
-			var overwrites []Change
-			for range 1 + b.random.IntN(1+512*kiB/valueBytes) {
-				overwrites = append(overwrites, put(b.random.IntN(keys), value))
+		t.Run(fmt.Sprint(valueBytes), func(t *testing.T) {
+			b := newBench(t, vfstest.Options{Size: 180 * miB, Seed: uint64(seed)}, Options{})
+			keys, value := liveBytes/valueBytes, strings.Repeat(noise, 3)[:valueBytes]
+			for key := range keys {
+				b.commit(put(key, value))
 			}
-			require.NoError(t, b.tryCommit(overwrites...), "values of %d bytes", valueBytes)
-			if i%20 == 0 {
-				b.reclaim()
+			b.fs.TakeFreeSpace(true)
+			owned := b.Space().Files
+			for i := 0; i*valueBytes < 4*liveBytes; i++ {
+				var overwrites []Change
+				for range 1 + b.random.IntN(1+512*kiB/valueBytes) {
+					overwrites = append(overwrites, put(b.random.IntN(keys), value))
+				}
+				require.NoError(t, b.tryCommit(overwrites...))
+				if i%20 == 0 {
+					b.reclaim()
+				}
 			}
-		}
-		require.Greater(t, b.Space().Files, owned-miB/2, "values of %d bytes", valueBytes)
-		b.restart()
+			require.Greater(t, b.Space().Files, owned-miB/2)
+			b.restart()
+		})
 	}
 }
 
