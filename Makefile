@@ -8,6 +8,7 @@ COUNT ?= 30
 ONLY ?=
 SEEDS ?= 20000
 SIMFLAGS ?=
+MUTANTFLAGS ?=
 CHAOSTIME ?= 3m
 CHAOSFLAGS ?=
 # The preloaded data and the bandwidth limit of "chaos" and "planned". DATA= runs without them.
@@ -139,8 +140,8 @@ vuln: ## known vulnerabilities; needs the vulnerability database
 mutants: ## all mutants of the core, of which CI runs a sample
 	PAXOSKV_SAMPLE= $(MAKE) mutants-sample
 
-mutants-sample: # the mutants that PAXOSKV_SAMPLE selects
-	$(GOTEST) -count=1 -vet=off -timeout 60m ./tests/mutants
+mutants-sample: # the mutants that PAXOSKV_SAMPLE selects; MUTANTFLAGS selects among the tests
+	$(GOTEST) -count=1 -vet=off -timeout 60m ./tests/mutants $(MUTANTFLAGS)
 
 sim: ## the simulator, over SEEDS seeds
 	$(GOTEST) -count=1 -timeout 0 -v ./tests/sim -run 'TestSeeds$$' -sim.seeds=$(SEEDS) $(SIMFLAGS)

@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         # .ci/run --list
-        step: [vet, build, test, check, nested, ergosuite, chaos-short, planned-short, race, benchmarks, mutants-short, lint, api, dialyzer, searches, release, vuln, adapters]
+        step: [vet, build, test, check, nested, ergosuite, chaos-short, planned-short, race, benchmarks, mutants-timed, lint, api, dialyzer, searches, mutants-short, release, vuln, adapters]
     uses: ./.github/workflows/step.yml
     with:
       step: ${{ matrix.step }}

@@ -59,21 +59,53 @@ func located(edits []edit) ([]edit, error) {
 // TestChecksDetectMutants requires that every mutant is detected by its check. The unchanged core
 // passes these checks in their own packages.
 func TestChecksDetectMutants(t *testing.T) {
+	requireDetected(t, slices.DeleteFunc(faults(), fault.isTimed))
+}
+
+// The tests named TestTimed... have the checks that run in real time. CI runs all others on idle
+// CPU time.
+func TestTimedChecksDetectMutants(t *testing.T) {
+	requireDetected(t, slices.DeleteFunc(faults(), func(f fault) bool { return !f.isTimed() }))
+}
+
+func requireDetected(t *testing.T, faults []fault) {
 	parts.Long(t)
-	for _, f := range selected(t, faults()) {
+	for _, f := range selected(t, faults) {
 		t.Run(f.name, f.found)
 	}
 }
 
+// untimed are the packages whose checks count steps or run in virtual time, so that a lack of CPU
+// time only delays them.
+var untimed = []string{"", "sim", "explore", "script", txnPackage, "../internal/bucket/roster",
+	"../internal/disk", "../internal/disk/packfs", "../internal/disk/seglog", "../internal/hosting/fenced"}
+
+// isTimed reports whether the check of a mutant may depend on real time.
+func (f fault) isTimed() bool { return !slices.Contains(untimed, f.check.pkg) }
+
 // A check must fail because of its mutant, and not because its program contains the others.
 func TestChecksPassWithoutSelectedMutant(t *testing.T) {
-	parts.Long(t)
-	checks := map[check]bool{search("swap-retry"): true, seeds("renewals"): true}
+	checks := quickChecks(false)
+	checks[search("swap-retry")], checks[seeds("renewals")] = true, true
+	requirePassing(t, checks)
+}
+
+func TestTimedChecksPassWithoutSelectedMutant(t *testing.T) { requirePassing(t, quickChecks(true)) }
+
+// quickChecks returns the timed or the untimed checks that pass quickly without a mutant.
+func quickChecks(areTimed bool) map[check]bool {
+	checks := map[check]bool{}
 	for _, f := range all() {
-		if f.check.pkg == "" || f.check.pkg == "script" || f.check.pkg == entityPackage || f.check == hintSchedules || f.check.pkg == txnPackage { // these are quick
+		isQuick := f.check == hintSchedules || slices.Contains([]string{"", "script", entityPackage, txnPackage}, f.check.pkg)
+		if isQuick && f.isTimed() == areTimed {
 			checks[f.check] = true
 		}
 	}
+	return checks
+}
+
+func requirePassing(t *testing.T, checks map[check]bool) {
+	parts.Long(t)
 	for c := range checks {
 		t.Run(c.pkg+" "+c.test, func(t *testing.T) {
 			t.Parallel()
