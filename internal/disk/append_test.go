@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 func provisionalVote(key string, counter uint64, ties ...paxos.Tie) paxos.Write {
@@ -114,6 +115,7 @@ func (r *faultyRun) check(t *testing.T, fsys *vfstest.FS) {
 }
 
 func TestStateSurvivesCrashAtEveryCall(t *testing.T) {
+	parts.Repetition(t)
 	t.Parallel()
 	r := newFaultyRun(t)
 	crashEverywhere(t, r.initial, r.run, func(fsys *vfstest.FS) { r.check(t, fsys) })

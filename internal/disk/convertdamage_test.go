@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // damageOldFile damages a random file of oldDir in a random way, and describes that. A stale sector
@@ -135,6 +136,7 @@ func isUndetectable(t *testing.T, fsys vfs.FS, h treetest.History) bool {
 }
 
 func TestDamagedTreeIsNeverConverted(t *testing.T) {
+	parts.Repetition(t)
 	for _, h := range []treetest.History{treetest.Deep, treetest.Mixed, treetest.Rotating} {
 		all, want, refused := h.Snapshots(t), h.LastContent(), 0
 		for seed := range uint64(40) {

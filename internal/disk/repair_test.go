@@ -21,6 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/disk/vfs"
 	"github.com/paxoskv/paxoskv/internal/disk/vfs/vfstest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // flipIn flips a bit in the last occurrence of a text in the simulated segments.
@@ -149,6 +150,7 @@ func TestLostStateChangesNoFileUntilNewID(t *testing.T) {
 }
 
 func TestHealingIsAtomicOnFullVolume(t *testing.T) {
+	parts.Repetition(t)
 	t.Parallel()
 	initial := vfstest.New(vfstest.Options{Size: 1 << 20})
 	s, _ := startWith(t, initial)

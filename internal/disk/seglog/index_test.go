@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // hasCollision reports whether two items of an index have one hash.
@@ -27,6 +29,7 @@ func (x *index) memory() (bytes int) {
 }
 
 func TestIndexKeepsOrderAndStaysSmallWhileItGrowsAndShrinks(t *testing.T) {
+	parts.Repetition(t)
 	const items, hashes, recordsPerSegment = 100_000, 60_000, 10_000
 	var x index
 	var all []indexed

@@ -96,6 +96,7 @@ func (b *bench) deleteAll(s shape) {
 }
 
 func TestFullVolumeTakesOverwritesAndDeletions(t *testing.T) {
+	parts.Repetition(t)
 	for name, fill := range map[string]func(*bench, shape){
 		"no room":    (*bench).fillRoom,
 		"no reserve": (*bench).fillReserve,
@@ -120,9 +121,6 @@ func TestFullVolumeTakesOverwritesAndDeletions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			forShapes(t, func(t *testing.T, s shape) {
-				if s != quickShapes[0] { // its batches are long enough for concurrent reads
-					parts.Repetition(t)
-				}
 				b := newBench(t, vfstest.Options{Size: s.volume}, Options{})
 				fill(b, s)
 				b.overwrite(s, len(b.want.records), b.nominalReserve())
@@ -270,6 +268,7 @@ func TestSpaceReturnsWhileTheLogRuns(t *testing.T) {
 }
 
 func TestWorkOfCleanerIsBounded(t *testing.T) {
+	parts.Repetition(t)
 	for name, c := range map[string]struct {
 		hotShare         int
 		maxAmplification float64
