@@ -149,6 +149,9 @@ func (w *world) erlangFlags(n *node) []string {
 		"-proto_dist", "inet_tls", "-ssl_dist_optfile", filepath.Join(w.dir, erlangTLSFile),
 		"-kernel", "inet_dist_use_interface", "{127,0,0,1}",
 		"-pa", w.programs.ebin, "-paxos_kv", "nodes", "[" + strings.Join(seeds, ",") + "]"}
+	if *silence > 0 {
+		flags = append(flags, "-paxos_kv", "silence", fmt.Sprint(silence.Milliseconds()))
+	}
 	if n.crowded {
 		return append(flags, "+P", "1024", "-s", "planned_crowd", "main")
 	}
