@@ -28,7 +28,7 @@ var (
 	plant   = flag.String("plant", "", "revert a fix, by the name of its mutant")
 	keep    = flag.String("keep", "", "a directory in which the journal and the logs stay")
 	limited = flag.String("limited", "", "the operations during which -bandwidth applies (all of them)")
-	silence = flag.Duration("erlang.silence", 0, "the Erlang nodes' parameter silence (the product's)")
+	silence = flag.Duration("erlang.silence", 0, "the silence timeout of the Erlang nodes (the product's)")
 
 	dataOptions preload.Options
 )

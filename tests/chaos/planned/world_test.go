@@ -71,7 +71,7 @@ type world struct {
 	clients sync.WaitGroup
 	ended   atomic.Bool
 	// progressChecks counts the calls of awaitProgress, each of which ends the pauses of the
-	// clients.
+	// clients, but not the delay of an overload.
 	progressChecks atomic.Int64
 	// turns is held by the HTTP client during a turn with the lock, and by the operator in an
 	// outage.

@@ -22,8 +22,8 @@ const (
 	// hotWork is how long one handler of each round takes, which limits the load on the machine.
 	hotWork = 80 * time.Millisecond
 	// These replace hotCalls and hotWork while the machine is overloaded. A pause would leave the
-	// entity without queued calls.
-	overloadCalls, overloadWork = 3, 200 * time.Millisecond
+	// entity without queued calls, and a shared save shows only after four quick ones.
+	overloadCalls, overloadWork = 5, 280 * time.Millisecond
 )
 
 // hotRound returns the requests of a round.
