@@ -146,7 +146,7 @@ func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
 	cmd := command(t, pkg, edits)
 	cmd.Args = append(cmd.Args, "-test.run="+c.test)
 	if c.profile == "" {
-		cmd.Args = append(cmd.Args, "-test.timeout=10m")
+		cmd.Args = append(cmd.Args, "-test.timeout=30m") // on idle CPU time, a check may wait long
 	} else {
 		cmd.Args = append(cmd.Args, "-sim.profile="+c.profile, fmt.Sprint("-sim.seeds=", cmp.Or(c.maxSeeds, 400_000)))
 	}

@@ -173,6 +173,7 @@ var profileFlag = flag.String("profile", "", "have TestSimulatorDetectsMutants l
 func TestSimulatorDetectsMutants(t *testing.T) {
 	parts.Long(t)
 	planted := slices.Concat(simulated, abandoned, forgotten, restarted, met, rollbacks, raises, damagedDisks)
+	require.False(t, slices.ContainsFunc(planted, fault.isTimed), "CI runs this test on idle CPU time")
 	alone := len(planted)
 	for _, f := range faults() {
 		if b, ok := both[f.name]; ok {
