@@ -13,7 +13,7 @@ const (
 	// requireEnv lists the parts that must run; "all" selects every part. A selected test fails if
 	// a prerequisite is missing.
 	requireEnv = "PAXOSKV_REQUIRE"
-	// quickEnv is set by "make test". Without it, go test runs all tests of a package.
+	// quickEnv is set by "make test" and "make race". Without it, go test runs all tests.
 	quickEnv = "PAXOSKV_QUICK"
 	// quickRace is the value of quickEnv in "make race".
 	quickRace = "race"
