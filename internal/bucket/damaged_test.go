@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +72,15 @@ func (c *damagedCluster) lose(key string, ties ...paxos.Tie) bucket.Answer {
 	a := c.put(key, ties...)
 	badvalue.Damage(c.t, key, c.dirs...)
 	return a
+}
+
+// damageUntilLost damages a stored value until a read fails. A repair of earlier damage, or a copy
+// that was still in memory, can otherwise leave the value intact.
+func (c *damagedCluster) damageUntilLost(key string) {
+	badvalue.Lose(c.t, key, filepath.Dir(c.dirs[0]), func() bool {
+		_, err := bucket.Read(apptest.Context(c.t), c.buckets[0], bucket.Query{Key: key})
+		return errors.Is(err, status.ErrDamaged)
+	})
 }
 
 // requireDamaged requires a definite error that names the keys.
@@ -221,7 +231,8 @@ func TestOnlyLostPermanentKeyCanBeDeleted(t *testing.T) {
 			_, err := bucket.DeleteIf(ctx, b, bucket.Query{Key: "intact"}, bucket.Condition{})
 			require.ErrorIs(t, err, status.ErrRefused)
 
-			c.lose("k")
+			c.put("k")
+			c.damageUntilLost("k")
 			_, _, err = bucket.Set(ctx, b, bucket.Query{Key: "k", Value: 1}, bucket.Condition{})
 			requireDamaged(t, err, "k")
 			require.ErrorContains(t, err, "delete the key, which is permanent")
@@ -242,7 +253,7 @@ func TestOnlyLostPermanentKeyCanBeDeleted(t *testing.T) {
 
 			c.put("member down")
 			c.Stop(2)
-			badvalue.Damage(t, "member down", c.dirs...)
+			c.damageUntilLost("member down")
 			_, err = bucket.DeleteIf(ctx, b, bucket.Query{Key: "member down"}, bucket.Condition{})
 			requireDamaged(t, err, "member down")
 		})
