@@ -39,6 +39,8 @@ type testNode struct {
 	name string
 	// reads are the gets that the watches have requested and not yet received.
 	reads map[paxos.OpID]paxos.Read
+	// dropsReads keeps those gets from starting.
+	dropsReads bool
 	// due is the time of the next tick.
 	due int64
 	// probed are the nodes whose replies to probes are in flight.
@@ -61,7 +63,9 @@ func newClusterWithTimeout(t *testing.T, silence int64, size int, names ...strin
 	c.Creation = func(n *testNode) uint32 { return n.Acceptor.Creation(n.name) }
 	c.OnOutput = func(n *testNode, out *paxos.Output) {
 		for _, r := range out.Reads {
-			n.reads[n.start(paxos.Request{Kind: paxos.Get, Key: r.Key})] = r
+			if !n.dropsReads {
+				n.reads[n.start(paxos.Request{Kind: paxos.Get, Key: r.Key})] = r
+			}
 		}
 		n.probed = append(n.probed, out.Probes...)
 		c.deliverNotices(out)
