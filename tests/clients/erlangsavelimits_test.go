@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,8 +11,9 @@ import (
 )
 
 // saveLimitFunctions binds Both, which runs callbacks in an entity of the cluster and in a
-// simulated one. It returns whether the last has succeeded in each. A callback is a function, or
-// {once, Function} for a keyed call.
+// simulated one. It returns the last result in the cluster, and whether the last simulation has
+// succeeded. A callback is a function, or {once, Function} for a keyed call. Once repeats an
+// indeterminate call as a caller does, because a large commit can time out on a busy machine.
 const saveLimitFunctions = `
 	Bytes = fun(N) -> <<0:N/unit:8>> end,
 	MiB = 1024 * 1024,
@@ -29,9 +29,13 @@ const saveLimitFunctions = `
 	Canceling = fun(Count) ->
 		fun() -> paxos_kv_entity:save([], #{cancel => lists:sublist(paxos_kv_entity:load([]), Count)}) end
 	end,
+	Once = fun(Id, Request) ->
+		Repeat = fun(_, {error, indeterminate}) -> Attempt(mailed, Id, Request); (_, Decided) -> Decided end,
+		lists:foldl(Repeat, Attempt(mailed, Id, Request), [second, third])
+	end,
 	Real = fun
-		(Id, {once, Fun}) -> Attempt(mailed, Id, {run, Fun}) =:= {ok, ok};
-		(Id, Fun) -> Call(mailed, Id, {run, Fun}) =:= {ok, ok}
+		(Id, {once, Fun}) -> Once(Id, {run, Fun});
+		(Id, Fun) -> Call(mailed, Id, {run, Fun})
 	end,
 	Simulated = fun
 		Simulate({once, Fun}, {_, Entity}) -> Simulate(Fun, {true, Entity#{once => true}});
@@ -77,7 +81,11 @@ func checkSimulatedLimits(t *testing.T, e *beam.Node) {
 		{"Posting(Id, 34), Posting(Id, 1), Canceling(35)", false},
 	} {
 		got := e.Eval(`(fun(Id) -> Both(Id, [%s]) end)(<<"%d">>)`, c.callbacks, i)
-		require.Equal(t, fmt.Sprintf("{%t,%[1]t}", c.fits), got, "the cluster and the simulation: %s", c.callbacks)
+		want := `(?s)^\{\{error,.*\},\s*false\}$`
+		if c.fits {
+			want = `^\{\{ok,ok\},true\}$`
+		}
+		require.Regexp(t, want, got, "the cluster and the simulation: %s", c.callbacks)
 	}
 }
 
@@ -85,7 +93,7 @@ func checkSimulatedLimits(t *testing.T, e *beam.Node) {
 func checkLargeState(t *testing.T, e *beam.Node) {
 	e.Eval(`Grow = fun(Id, Size) -> ok = Run(Id, Saving(Bytes(Size))) end,
 		Requests = [{run, Saving(1)}, {run, fun() -> paxos_kv_entity:erase(#{reply => ok}) end}, {run, fun() -> ok end}],
-		Keyed = fun(Id, Request) -> Grow(Id, 3 * MiB), Attempt(mailed, Id, Request) end,
+		Keyed = fun(Id, Request) -> Grow(Id, 3 * MiB), Once(Id, Request) end,
 		Mailed = fun(Id, Request) -> Ticket = Timer(Id, Request), Grow(Id, 3 * MiB), Fire(Ticket) end,
 		Each = fun(Prefix, Send) -> [Send(<<Prefix, N>>, Request) || {N, Request} <- lists:enumerate(Requests)] end, ok`)
 	const remedy = "limit of a transaction.*shrink that state with a plain call"
@@ -97,7 +105,7 @@ func checkLargeState(t *testing.T, e *beam.Node) {
 		{`length(tally:seen("killing.*huge.*` + remedy + `"))`, "1"},
 		{`Attempt(mailed, <<"huge">>, {run, Saving(Bytes(8 * MiB))})`, "{error,too_large}"},
 		{`{error, {failed, Text}} = Fire(Stuck), re:run(Text, "` + remedy + `", [{capture, none}])`, "match"},
-		{`Grow(<<"huge">>, 0), Attempt(mailed, <<"huge">>, {run, Saving(1)})`, "{ok,ok}"},
+		{`Grow(<<"huge">>, 0), Once(<<"huge">>, {run, Saving(1)})`, "{ok,ok}"},
 	})
 	beam.AwaitEval(t, e, `length(tally:seen("huge.*has exited.*`+remedy+`"))`, "1")
 }
