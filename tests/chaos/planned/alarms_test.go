@@ -37,12 +37,7 @@ func (w *world) startAlarms() {
 
 // throttleAlarms delays a client of the alarms longer than the others. Those clients cause most
 // writes, and no operation waits for their progress.
-func (w *world) throttleAlarms(ctx context.Context) {
-	const delays = 5
-	for range delays {
-		w.awaitCapacity(ctx)
-	}
-}
+func (w *world) throttleAlarms(ctx context.Context) { AwaitCapacity(ctx, w.dir, 5*MaxRoundDelay) }
 
 // callTimer passes a request to a Go application, which reports a failed call.
 func (w *world) callTimer(request alarms.Request) {

@@ -14,8 +14,8 @@ import (
 // is overloaded. No call is excused, and none is delayed once it has begun.
 
 const (
-	// maxOverloadDelay bounds the delay of one round, so that every client keeps making calls.
-	maxOverloadDelay = 4 * time.Second
+	// MaxRoundDelay bounds the delay of one round, so that every client keeps making calls.
+	MaxRoundDelay = 4 * time.Second
 	// overloadPoll is the mean time between two checks by a delayed client.
 	overloadPoll = 400 * time.Millisecond
 )
@@ -26,9 +26,9 @@ func IsOverloaded(dir string) bool {
 	return err == nil
 }
 
-// AwaitCapacity waits while the machine is overloaded, for at most maxOverloadDelay.
-func AwaitCapacity(ctx context.Context, dir string) {
-	ctx, cancel := context.WithTimeout(ctx, maxOverloadDelay)
+// AwaitCapacity waits while the machine is overloaded, for at most limit.
+func AwaitCapacity(ctx context.Context, dir string, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for ctx.Err() == nil && IsOverloaded(dir) {
 		sleep.Jittered(ctx, overloadPoll)

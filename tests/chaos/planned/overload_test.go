@@ -76,7 +76,7 @@ func (w *world) signalOverload() {
 	})
 }
 
-func (w *world) awaitCapacity(ctx context.Context) { AwaitCapacity(ctx, w.dir) }
+func (w *world) awaitCapacity(ctx context.Context) { AwaitCapacity(ctx, w.dir, MaxRoundDelay) }
 
 func TestOnlyLastingLoadIsOverload(t *testing.T) {
 	m := loadMeter{cpus: 2}
@@ -97,12 +97,12 @@ func TestOverloadDelaysRoundForLimitedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		delay := func() time.Duration {
 			began := time.Now()
-			AwaitCapacity(t.Context(), dir)
+			AwaitCapacity(t.Context(), dir, MaxRoundDelay)
 			return time.Since(began)
 		}
 		assert.Zero(t, delay())
 		require.NoError(t, os.WriteFile(path, nil, 0o600))
-		assert.Equal(t, maxOverloadDelay, delay())
+		assert.Equal(t, MaxRoundDelay, delay())
 		time.AfterFunc(time.Second, func() { assert.NoError(t, os.Remove(path)) })
 		assert.InDelta(t, time.Second+overloadPoll, delay(), float64(overloadPoll))
 	})

@@ -58,7 +58,7 @@ func (c *clients) start() {
 		return floodSender.call(ctx, c.node, anyID("inbox"), message{Work: 20, Flood: true})
 	})
 	for range hotClients {
-		c.repeatWithPause("hot entity", func() { time.Sleep(time.Millisecond) }, c.callHotEntity)
+		c.repeatWithPause("hot entity", func() { pauseAbout(time.Millisecond) }, c.callHotEntity)
 	}
 	c.untilStop("watch", c.watch)
 	c.untilStop("holder", c.hold)
@@ -74,13 +74,16 @@ func isRefusal(err error) bool {
 
 // repeat runs rounds of an activity.
 func (c *clients) repeat(activity string, round func(context.Context) error) {
-	c.repeatWithPause(activity, pauseBetweenRounds, round)
+	pause := func() {
+		planned.AwaitCapacity(stopping, *runDir, planned.MaxRoundDelay)
+		pauseAbout(meanPause)
+	}
+	c.repeatWithPause(activity, pause, round)
 }
 
-// pauseBetweenRounds hardly pauses during the stop, so that calls are in flight in each step of it.
-func pauseBetweenRounds() {
-	sleep.For(stopping, rand.N(2*meanPause))
-	planned.AwaitCapacity(stopping, *runDir)
+// pauseAbout hardly pauses during the stop, so that calls are in flight in each step of it.
+func pauseAbout(mean time.Duration) {
+	sleep.For(stopping, rand.N(2*mean))
 	if isStopping() {
 		time.Sleep(rand.N(2 * stopPause))
 	}
