@@ -14,9 +14,9 @@ type Target struct {
 	Rev paxos.Rev
 	// Node is the node on which a holder runs; empty means this one.
 	Node string
-	// Ties is set by a holder whose put has just returned the entry, which then needs no read. The
-	// confirmations of a remote one's node continue for a while after it, so that the next one
-	// needs no round trip.
+	// Ties is set by a holder whose put has just returned the entry. A remote one is then confirmed
+	// without a read, and the confirmations of its node continue for a while after it, so that the
+	// next one needs no round trip.
 	Ties []paxos.Tie
 }
 

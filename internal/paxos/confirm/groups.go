@@ -161,6 +161,21 @@ func (t *Tracker) renew(o *follower, e *paxos.Entry) {
 	}
 }
 
+// adoptOwnDeadline gives a local holder whose feed has not caught up the deadline of an entry that
+// this node has written. The members confirm the holder meanwhile, so it could otherwise outlast
+// that deadline. Another node's entry does not count, because this node would miss that node's next
+// renewal. The holder stays in its group, which awaits the confirmations in flight.
+func (t *Tracker) adoptOwnDeadline(o *follower, e *paxos.Entry) {
+	if o.tiesKnown || o.group == nil || o.deadline != 0 || o.isLookout || t.isRemote(o) {
+		return
+	}
+	if until := earliestDeadline(e.Ties); until != 0 && e.Rev.Proposer == t.node.ProposerID() {
+		o.group.untimed.remove(o)
+		o.deadline, t.nextCheck = until, 0
+		o.group.timed.Add(o)
+	}
+}
+
 // leave removes a follower from its group.
 func (t *Tracker) leave(now int64, o *follower) {
 	g := o.group

@@ -108,26 +108,16 @@ func (t *Tracker) add(now int64, o *follower, out *paxos.Output) {
 	// In these cases the node would learn of the loss too late, or never, without a watch.
 	if !t.node.Member.Voting() || held != nil && earliestDeadline(held.Ties) != 0 || held == nil && t.isRemote(o) {
 		t.watchKey(now, o, out)
-		if t.reliesWithoutTies(o) && t.node.Member.Serves() {
-			o.read(out)
-		}
 		return
 	}
 	if t.isRemote(o) && !o.tiesKnown {
 		t.joinRemote(now, o, held.Ties, out)
 	}
 	if held == nil && t.node.Member.Serves() && !(o.mayLag && t.lagsBehind(o)) { // the entry may be erased already
-		o.read(out)
+		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: readFlag | o.serial})
 	}
 	o.watchAt = now + WatchDelay
 	t.unwatched = append(t.unwatched, o)
-}
-
-// reliesWithoutTies reports whether a follower is a local holder whose ties are unknown. It relies
-// on its entry although that may have a deadline, so it must not wait for its feed, which catches
-// up only after it has read every changed key of the bucket.
-func (t *Tracker) reliesWithoutTies(o *follower) bool {
-	return !o.tiesKnown && !o.isLookout && !t.isRemote(o)
 }
 
 // lagsBehind reports whether the local acceptor stores a predecessor of a follower's entry. The
@@ -190,8 +180,6 @@ func (t *Tracker) watchKey(now int64, o *follower, out *paxos.Output) {
 	case o.tiesKnown:
 	case e != nil:
 		t.joinKnown(o, e.Ties, out)
-	case o.Ties != nil:
-		t.joinKnown(o, o.Ties, out)
 	default:
 		t.joinUnknown(o, out)
 	}
@@ -239,22 +227,11 @@ func (t *Tracker) OnLearned(now int64, l paxos.Learned, out *paxos.Output) {
 	t.byKey.Items[l.Key].each(func(o *follower) {
 		if l.Entry.Supersedes(o.Rev) {
 			t.notifyLoss(now, o, true, out)
-		} else {
-			t.follow(now, o, l.Entry, out)
+		} else if l.Entry.Covers(o.Rev) {
+			t.adoptOwnDeadline(o, l.Entry)
+			t.renew(o, l.Entry)
 		}
 	})
-}
-
-// follow passes the ties or the new deadline of a chosen entry to a follower of its tenure. e may
-// be nil. A holder without a watch joins no group yet, because most are removed before WatchDelay.
-func (t *Tracker) follow(now int64, o *follower, e *paxos.Entry, out *paxos.Output) {
-	switch {
-	case !e.Covers(o.Rev):
-	case o.watch != nil && t.reliesWithoutTies(o):
-		t.regroup(now, o, e.Ties, out)
-	default:
-		t.renew(o, e)
-	}
 }
 
 // OnMissed starts to watch a key whose chosen entry this node does not store, because its followers
@@ -270,11 +247,6 @@ func (t *Tracker) OnMissed(now int64, m paxos.Chosen, out *paxos.Output) {
 // readFlag marks the serials of the gets that run for a follower instead of a feed.
 const readFlag = 1 << 63
 
-// read requests a get of a follower's key.
-func (o *follower) read(out *paxos.Output) {
-	out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: readFlag | o.serial})
-}
-
 // OwnsRead reports whether a Tracker has requested a read.
 func OwnsRead(r paxos.Read) bool { return r.Serial >= readFlag }
 
@@ -288,9 +260,6 @@ func (t *Tracker) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok 
 			t.notifyLoss(now, o, true, out)
 		default:
 			t.watchKey(now, o, out)
-			if ok {
-				t.follow(now, o, result.Entry, out)
-			}
 		}
 	})
 }

@@ -9,33 +9,67 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
 )
 
-// A feed catches up only after it has read every changed key of its bucket, which takes long after
-// a replacement. The members confirm a holder meanwhile, so only its deadline can end it.
-func TestHolderOnSpareIsNotifiedAtDeadlineWhileFeedLags(t *testing.T) {
-	for _, source := range []string{"its put", "a read", "a renewal"} {
-		t.Run(source, func(t *testing.T) {
-			c := newCluster(t)
-			members, spare := c.seated()
-			c.stalled = func(e paxos.Envelope) bool {
-				_, isInventory := e.Body.(paxos.Inventory)
-				return isInventory
-			}
-			deadline := paxos.Tie{Kind: paxos.TieTime, Deadline: c.Now + 2*validity}
-			target := confirm.Target{Key: k, Rev: members[0].put(k, deadline)}
-			if source == "its put" {
-				target.Ties = []paxos.Tie{deadline}
-			}
-			spare.dropsReads = source != "a read"
-			x := spare.own(target)
-			if source == "a renewal" {
-				deadline.Deadline += validity
-				id := spare.start(paxos.Request{Kind: paxos.Swap, Key: k, Rev: target.Rev, Value: "v", Ties: []paxos.Tie{deadline}})
-				c.pass(10)
-				require.True(t, c.Results[id].Mine)
-			}
-			c.pass(deadline.Deadline - c.Now - 1)
-			require.Zero(t, x.at)
-			c.within(2, true, x)
-		})
+// laggingLease is held on a spare whose feed does not catch up. The members confirm the spare.
+type laggingLease struct {
+	*told
+	c        *testCluster
+	member   *testNode
+	rev      paxos.Rev
+	deadline int64
+}
+
+func newLaggingLease(t *testing.T) *laggingLease {
+	c := newCluster(t)
+	members, spare := c.seated()
+	c.stalled = func(e paxos.Envelope) bool {
+		_, isInventory := e.Body.(paxos.Inventory)
+		return isInventory
 	}
+	l := &laggingLease{c: c, member: members[0], deadline: c.Now + validity}
+	l.rev = spare.put(k, paxos.Tie{Kind: paxos.TieTime, Deadline: l.deadline})
+	l.told = spare.own(confirm.Target{Key: k, Rev: l.rev})
+	return l
+}
+
+// renewOn extends the lease through a node, shortly before its deadline.
+func (l *laggingLease) renewOn(n *testNode) {
+	l.c.pass(l.deadline - l.c.Now - 100)
+	l.deadline += validity
+	ties := []paxos.Tie{{Kind: paxos.TieTime, Deadline: l.deadline}}
+	id := n.start(paxos.Request{Kind: paxos.Swap, Key: k, Rev: l.rev, Value: "v", Ties: ties})
+	l.c.pass(10)
+	require.True(l.c.t, l.c.Results[id].Mine)
+	l.rev = l.c.Results[id].Entry.Rev
+}
+
+func (l *laggingLease) requireNoticeAtDeadline() {
+	l.c.pass(l.deadline - l.c.Now - 1)
+	require.Zero(l.c.t, l.at, "notified too early")
+	l.c.within(2, true, l.told)
+}
+
+func TestRenewingHolderIsNotifiedAtDeadlineWhileFeedLags(t *testing.T) {
+	l := newLaggingLease(t)
+	l.renewOn(l.n)
+	l.renewOn(l.n)
+	l.requireNoticeAtDeadline()
+}
+
+// The spare would miss the next renewal, so the deadline that it has read must not count.
+func TestHolderSurvivesRenewalsOfOtherNodeWhileFeedLags(t *testing.T) {
+	l := newLaggingLease(t)
+	l.renewOn(l.member)
+	l.n.start(paxos.Request{Kind: paxos.Get, Key: k})
+	l.renewOn(l.member)
+	l.c.pass(validity / 2) // beyond the deadline that the get has returned
+	l.c.stalled = nil
+	l.requireNoticeAtDeadline()
+}
+
+func TestFeedThatCatchesUpContinuesAfterOwnRenewal(t *testing.T) {
+	l := newLaggingLease(t)
+	l.renewOn(l.n)
+	l.c.stalled = nil
+	l.renewOn(l.member)
+	l.requireNoticeAtDeadline()
 }

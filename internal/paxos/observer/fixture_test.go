@@ -39,8 +39,6 @@ type testNode struct {
 	name string
 	// reads are the gets that the watches have requested and not yet received.
 	reads map[paxos.OpID]paxos.Read
-	// dropsReads keeps those gets from starting.
-	dropsReads bool
 	// due is the time of the next tick.
 	due int64
 	// probed are the nodes whose replies to probes are in flight.
@@ -63,9 +61,7 @@ func newClusterWithTimeout(t *testing.T, silence int64, size int, names ...strin
 	c.Creation = func(n *testNode) uint32 { return n.Acceptor.Creation(n.name) }
 	c.OnOutput = func(n *testNode, out *paxos.Output) {
 		for _, r := range out.Reads {
-			if !n.dropsReads {
-				n.reads[n.start(paxos.Request{Kind: paxos.Get, Key: r.Key})] = r
-			}
+			n.reads[n.start(paxos.Request{Kind: paxos.Get, Key: r.Key})] = r
 		}
 		n.probed = append(n.probed, out.Probes...)
 		c.deliverNotices(out)
