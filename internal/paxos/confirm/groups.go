@@ -162,14 +162,15 @@ func (t *Tracker) renew(o *follower, e *paxos.Entry) {
 }
 
 // adoptOwnDeadline gives a local holder whose feed has not caught up the deadline of an entry that
-// this node has written. The members confirm the holder meanwhile, so it could otherwise outlast
-// that deadline. Another node's entry does not count, because this node would miss that node's next
-// renewal. The holder stays in its group, which awaits the confirmations in flight.
-func (t *Tracker) adoptOwnDeadline(o *follower, e *paxos.Entry) {
+// this node has just written. The members confirm the holder meanwhile, so it could otherwise
+// outlast that deadline. A read does not count, because this node would miss the renewals of other
+// nodes. The holder stays in its group, which awaits the confirmations in flight.
+func (t *Tracker) adoptOwnDeadline(o *follower, l paxos.Learned) {
 	if o.tiesKnown || o.group == nil || o.deadline != 0 || o.isLookout || t.isRemote(o) {
 		return
 	}
-	if until := earliestDeadline(e.Ties); until != 0 && e.Rev.Proposer == t.node.ProposerID() {
+	isOwnWrite := !l.Found && l.Entry.Rev.Proposer == t.node.ProposerID()
+	if until := earliestDeadline(l.Entry.Ties); until != 0 && isOwnWrite {
 		o.group.untimed.remove(o)
 		o.deadline, t.nextCheck = until, 0
 		o.group.timed.Add(o)

@@ -228,7 +228,7 @@ func (t *Tracker) OnLearned(now int64, l paxos.Learned, out *paxos.Output) {
 		if l.Entry.Supersedes(o.Rev) {
 			t.notifyLoss(now, o, true, out)
 		} else if l.Entry.Covers(o.Rev) {
-			t.adoptOwnDeadline(o, l.Entry)
+			t.adoptOwnDeadline(o, l)
 			t.renew(o, l.Entry)
 		}
 	})

@@ -55,12 +55,15 @@ func TestRenewingHolderIsNotifiedAtDeadlineWhileFeedLags(t *testing.T) {
 	l.requireNoticeAtDeadline()
 }
 
-// The spare would miss the next renewal, so the deadline that it has read must not count.
+// The spare would miss the next renewal, so no deadline that it has read may count, not even that
+// of its own put.
 func TestHolderSurvivesRenewalsOfOtherNodeWhileFeedLags(t *testing.T) {
 	l := newLaggingLease(t)
-	l.renewOn(l.member)
-	l.n.start(paxos.Request{Kind: paxos.Get, Key: k})
-	l.renewOn(l.member)
+	l.c.pass(2 * confirm.WatchDelay)
+	for range 2 {
+		l.n.start(paxos.Request{Kind: paxos.Get, Key: k})
+		l.renewOn(l.member)
+	}
 	l.c.pass(validity / 2) // beyond the deadline that the get has returned
 	l.c.stalled = nil
 	l.requireNoticeAtDeadline()
