@@ -73,9 +73,12 @@ func startBuckets(t *testing.T, size int) (buckets []*bucket.Bucket) {
 // largeKeys are so large together that a backup waits for its client before it has listed them.
 var largeKeys = strings.Split("abcdefghijklmnopqrstuvwx", "")
 
+// largeValue is a binary. A string would be a list, which the race detector decodes in seconds.
+func largeValue(digit string) []byte { return []byte(strings.Repeat(digit, 250_000)) }
+
 func setLargeKeys(t *testing.T, b *bucket.Bucket) {
 	for _, key := range largeKeys {
-		_, err := put(b, bucket.Query{Key: key, Value: []byte(strings.Repeat("0", 250_000)), Ties: []paxos.Tie{paxos.Mutable}})
+		_, err := put(b, bucket.Query{Key: key, Value: largeValue("0"), Ties: []paxos.Tie{paxos.Mutable}})
 		require.NoError(t, err)
 	}
 }
@@ -162,11 +165,12 @@ func startBackupThatWaitsInPause(t *testing.T, b *bucket.Bucket) {
 	c := startBackup(t, b, nil)
 	bucket.StallBackupsInPause(b.Store())
 	for _, key := range largeKeys {
-		mustCommit(t, b, setSteps(strings.Repeat("1", 250_000), key)...)
+		mustCommit(t, b, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: largeValue("1")}})
 	}
 	fetchUntil := func(isDone func() bool) {
 		for !isDone() {
 			require.NoError(t, c.fetch())
+			bucket.StallBackupsInPause(b.Store()) // each page has a new idle timer
 		}
 	}
 	fetchUntil(func() bool { return c.outdated > 0 }) // the backup is catching up
