@@ -1,6 +1,7 @@
 package entity_test
 
 import (
+	"context"
 	"flag"
 	"strings"
 	"sync"
@@ -33,7 +34,10 @@ type backlog struct {
 
 func startBacklog(t *testing.T) *backlog {
 	b := &backlog{repeating: startRepeatingWith(t, 2, false, paxoskvtest.Options{})}
-	b.ctx = t.Context()
+	// The long run of "make messages" outlasts expect.Timeout.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	t.Cleanup(cancel)
+	b.ctx = ctx
 	b.receivers = [2]string{b.idOn(0), b.idOn(1)}
 	b.counting = b.register(func(*note, *entity.Context) error { b.handled.Add(1); return nil })
 	return b
@@ -88,8 +92,8 @@ func (b *backlog) readsPerLink() float64 {
 	return each
 }
 
+// It is not parallel, because its hosts would starve other tests.
 func TestMessageCostsTheSameBesideWaitingOnes(t *testing.T) {
-	t.Parallel()
 	parts.Long(t)
 	b := startBacklog(t)
 	alone := b.readsPerLink()

@@ -1,6 +1,7 @@
 package entity_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"runtime"
@@ -17,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/hosting"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -24,7 +26,6 @@ import (
 var senders = flag.Int("senders", 500, "the number of entities that post a message in TestMessagesLeaveOnlyStates")
 
 func TestMessagesLeaveOnlyStates(t *testing.T) {
-	t.Parallel()
 	parts.Long(t)
 	const receivers, callers = 8, 64
 	f := startWith(t, 1, entity.Kind{Idle: 100 * time.Millisecond}, paxoskvtest.Options{})
@@ -34,11 +35,13 @@ func TestMessagesLeaveOnlyStates(t *testing.T) {
 	f.supervise(0, kind.Host())
 	call := func(sender int) (err error) {
 		id, to := fmt.Sprint("sender", sender), fmt.Sprint(sender%receivers)
-		if sender%10 == 0 {
+		if sender%10 == 0 { // a longer timeout would keep the call's key for longer
 			_, err = send.Once(t.Context(), f.Store(0), id, to)
-		} else {
-			_, err = send(t.Context(), f.Store(0), id, to)
+			return err
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
+		defer cancel()
+		_, err = send(ctx, f.Store(0), id, to)
 		return err
 	}
 	began := time.Now()
@@ -54,6 +57,7 @@ func TestMessagesLeaveOnlyStates(t *testing.T) {
 	all.Wait()
 	t.Logf("%d senders took %v", *senders, time.Since(began))
 
+	t.Parallel() // only from here on, because the calls would starve other tests
 	deadline := time.Now().Add(hosting.KeyedTimeout + entitykey.ClockMargin + 4*expect.Timeout)
 	for other := f.keyBesidesStates(); other != nil; other = f.keyBesidesStates() {
 		require.True(t, time.Now().Before(deadline), "the key %s remains", term.Format(other))
@@ -61,7 +65,7 @@ func TestMessagesLeaveOnlyStates(t *testing.T) {
 	}
 	sum := 0
 	for i := range receivers {
-		n, err := add(t.Context(), f.Store(0), fmt.Sprint(i), 0)
+		n, err := add(apptest.Context(t), f.Store(0), fmt.Sprint(i), 0)
 		require.NoError(t, err)
 		sum += n
 	}
