@@ -59,8 +59,9 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 	$(MAKE) --keep-going test-build check-timed searches mutants
 
 # The searches use all the CPU time that they get, so they do not run beside tests with timeouts.
-SEARCHES = ./tests/sim ./tests/explore ./tests/entitymodel
-searches: ## the tests of the simulator and of the model checkers
+# Their results do not depend on how long they take.
+SEARCHES = ./tests/sim ./tests/explore ./internal/disk/seglog ./tests/entitymodel ./internal/disk/tree ./internal/paxos/acceptor
+searches: ## the tests that only compute: the simulator, the model checkers and the storage
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
 
 # The tests that run in real time. EXCEPT lists directories to leave out, and SKIP matches tests.
@@ -73,10 +74,12 @@ BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/c
 check-busy:
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(BUSY)
 
+# Each package may have two busy threads. With more packages at once, a call can exceed its default
+# timeout on a slow machine.
 WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node . ./internal/web ./tests/stock ./...))
 check-waiting:
 	@test -n '$(firstword $(WAITING))' || { echo 'go list found no packages'; exit 1; }
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 5 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
 
 # Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
 # not import it.
