@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/paxoskvtest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/badvalue"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
@@ -60,7 +61,7 @@ func TestServersPassLostKey(t *testing.T) {
 	t.Parallel()
 	c, _ := startWithLostKey(t)
 	apptest.Spawn(t, c.Node(1)).Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
-		servers := paxoskv.Servers{}.Text()
+		servers := paxoskv.Servers{Timeout: expect.Timeout}.Text()
 		require.ErrorIs(t, storetest.ErrorOf(p, servers.Get("lost")), paxoskv.ErrDamaged)
 		var keys []any
 		for next := []byte{}; next != nil; {

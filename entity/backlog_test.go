@@ -34,7 +34,7 @@ type backlog struct {
 
 func startBacklog(t *testing.T) *backlog {
 	b := &backlog{repeating: startRepeatingWith(t, 2, false, paxoskvtest.Options{})}
-	// The long run of "make messages" outlasts expect.Timeout.
+	// The long run of "make messages" outlasts apptest.Context.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	t.Cleanup(cancel)
 	b.ctx = ctx

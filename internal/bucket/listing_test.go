@@ -1,7 +1,6 @@
 package bucket_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
@@ -59,8 +59,6 @@ func tally(t *testing.T, counts map[any]int, entries []watch.Event) {
 func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 	t.Parallel()
 	net, bs := buckettest.NewNet(t, 3, 4, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	const steady = 2000
 	fill(t, bs[0], 0, steady)
 	soon := time.Now().Add(200 * time.Millisecond)
@@ -83,7 +81,7 @@ func TestPagesListEachKeyOnceDuringChanges(t *testing.T) {
 		}
 		var entries []watch.Event
 		var err error
-		entries, next, err = bucket.Page(ctx, b, nil, next, 1+random.IntN(60))
+		entries, next, err = bucket.Page(apptest.Context(t), b, nil, next, 1+random.IntN(60))
 		require.NoError(t, err)
 		tally(t, counts, entries)
 		_, err = put(bs[0], bucket.Query{Key: fmt.Sprint("comes", pages), Value: 1})

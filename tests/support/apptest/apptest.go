@@ -103,9 +103,13 @@ func awaitReady(t testing.TB, kv *paxoskv.Store) {
 	require.NoError(t, kv.WaitForQuorum(ctx))
 }
 
-// Context returns a context that is canceled after expect.Timeout or when the test finishes.
+// contextTimeout exceeds expect.Timeout, because a test may make thousands of calls with one
+// context. The race detector on a loaded machine slows such a test a hundredfold.
+const contextTimeout = 5 * expect.Timeout
+
+// Context returns a context that is canceled after contextTimeout or when the test finishes.
 func Context(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), contextTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
