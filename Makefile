@@ -102,7 +102,7 @@ race-build:
 	$(GO) list -race -test -export $(SHARING) ./tests/entities ./tests/sim >/dev/null
 
 race-quick:
-	PAXOSKV_QUICK=race $(GOTEST) -count=1 -race -vet=off -ldflags=-w -p 4 -parallel 4 -timeout 20m $(SHARING)
+	PAXOSKV_QUICK=race $(GOTEST) -count=1 -race -vet=off -ldflags=-w -p 3 -parallel 4 -timeout 20m $(SHARING)
 
 race-entities:
 	$(GOTEST) -count=1 -race -vet=off -ldflags=-w -timeout 20m -parallel 6 ./tests/entities -run 'TestScenarios/^Go$$'
