@@ -9,9 +9,10 @@
 peers_test_() ->
     {setup, fun start_vms/0, fun stop_vms/1, fun tests/1}.
 
+%% On a busy machine, t_watches_survive_code_reload can take more than a minute.
 tests(VMs) ->
     {foreach, fun() -> start(VMs) end, fun stop/1, [
-        fun(Peers) -> {atom_to_list(Name), {timeout, 60, fun() -> ?MODULE:Name(Peers) end}} end
+        fun(Peers) -> {atom_to_list(Name), {timeout, 300, fun() -> ?MODULE:Name(Peers) end}} end
         || {Name, 1} <- ?MODULE:module_info(exports), lists:prefix("t_", atom_to_list(Name))
     ]}.
 
