@@ -213,7 +213,8 @@ million: ## a million keys: put latency, merge time and startup time
 
 messages: ## the syncs of a keyed call, the keys that remain after a million messages, and the reads beside 100,000 waiting ones; 20 minutes
 	$(GOTEST) -count=1 -timeout 0 -v ./entity -run TestMessageCostsTheSameBesideWaitingOnes -waiting 100000 -chain 8000
-	$(GOTEST) -count=1 -timeout 0 -v ./entity -parallel 1 -run 'TestKeyedCallsShareTheirSyncs|TestMessagesLeaveOnlyStates' -senders 1000000
+	$(GOTEST) -count=1 -timeout 0 -v ./entity -parallel 1 -run TestKeyedCallsShareTheirSyncs
+	$(GOTEST) -count=1 -timeout 0 -v ./entity -run TestMessagesLeaveOnlyStates -senders 1000000
 
 idle: ## CPU, memory and traffic of idle clusters of up to 300 nodes
 	$(GO) test -run '^$$' -bench 'Idle|News' -benchtime 1x ./bench
