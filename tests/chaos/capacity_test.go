@@ -100,12 +100,15 @@ func (k fillerKey) target() string { return fmt.Sprint("/v1/kv/filler/", k.numbe
 func (k fillerKey) value() string { return strings.Repeat(fmt.Sprintf("%08d", k.number), k.bytes/8) }
 
 // fillOnce runs the filler's first cycle, which faults could prevent. It leaves room for the start
-// of the other clients.
+// of the other clients. The cycle takes hundreds of puts, so it has no time limit while puts succeed
+// or are refused. The disks bound the former, and refusalsPerCycle the latter.
 func (w *world) fillOnce() {
 	f, r := &w.filler, rand.New(rand.NewPCG(w.o.seed, 910))
 	for deadline := time.Now().Add(expect.Timeout); f.cycles == 0; {
-		require.True(w.t, time.Now().Before(deadline), "only %d of %d puts were refused", len(f.refused), f.puts)
-		w.putFiller(r)
+		require.True(w.t, time.Now().Before(deadline), "the puts neither succeed nor are refused; %d of %d were refused", len(f.refused), f.puts)
+		if refusals := len(f.refused); w.putFiller(r) || len(f.refused) > refusals {
+			deadline = time.Now().Add(expect.Timeout)
+		}
 	}
 	w.awaitDrain(r)
 	w.awaitPut(r)
