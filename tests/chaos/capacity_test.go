@@ -100,8 +100,8 @@ func (k fillerKey) target() string { return fmt.Sprint("/v1/kv/filler/", k.numbe
 func (k fillerKey) value() string { return strings.Repeat(fmt.Sprintf("%08d", k.number), k.bytes/8) }
 
 // fillOnce runs the filler's first cycle, which faults could prevent. It leaves room for the start
-// of the other clients. The cycle takes hundreds of puts, so it has no time limit while puts succeed
-// or are refused. The disks bound the former, and refusalsPerCycle the latter.
+// of the other clients. The cycle takes hundreds of puts, so it has no time limit while puts
+// succeed or are refused. The disks bound the former, and refusalsPerCycle the latter.
 func (w *world) fillOnce() {
 	f, r := &w.filler, rand.New(rand.NewPCG(w.o.seed, 910))
 	for deadline := time.Now().Add(expect.Timeout); f.cycles == 0; {

@@ -417,12 +417,8 @@ func votesOrIsSpare(name string, view agent.Cluster) bool {
 func (w *world) recover() {
 	w.healed = now()
 	began := time.Now()
-	for _, h := range w.hosts {
-		expect.Eventually(w.t, h.node.Name+" serves", func() (bool, any) {
-			_, err := h.node.Put(fmt.Sprint("alive", now()), 1, cluster.Options{Timeout: time.Second})
-			return err == nil || w.o.fill && errors.Is(err, paxoskv.ErrFull), err
-		})
-	}
+	w.awaitService()
+	w.t.Logf("all nodes served %v after the heal", time.Since(began).Round(time.Millisecond))
 	require.Less(w.t, time.Since(began), 5*time.Second+w.allowance(), "no service after the heal")
 	if w.o.hasFiller() { // a copy may need the room
 		w.finishFiller()
@@ -437,6 +433,29 @@ func (w *world) recover() {
 	require.Less(w.t, time.Since(began), 15*time.Second+w.allowance(), "seats not filled after the heal")
 	require.Equal(w.t, w.clusterID, w.hosts[0].node.Cluster().ID,
 		"the nodes have bootstrapped a new cluster, although only a minority may lose its state")
+}
+
+// awaitService waits until a put has succeeded on each node. The puts run concurrently, so that the
+// time is that of the slowest node, and not the sum of all latencies.
+func (w *world) awaitService() {
+	failures := make([]error, len(w.hosts))
+	var probes sync.WaitGroup
+	for i, h := range w.hosts {
+		probes.Go(func() {
+			expect.Within(expect.Timeout, func() bool {
+				_, err := h.node.Put(fmt.Sprint("alive", i, now()), 1, cluster.Options{Timeout: time.Second})
+				if w.o.fill && errors.Is(err, paxoskv.ErrFull) {
+					err = nil
+				}
+				failures[i] = err
+				return err == nil
+			})
+		})
+	}
+	probes.Wait()
+	for i, h := range w.hosts {
+		require.NoError(w.t, failures[i], "%s does not serve", h.node.Name)
+	}
 }
 
 // maxHarmlessStall is the longest delay of the run itself that excuses nothing.
