@@ -35,13 +35,13 @@ help: ## this list
 # CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and up to half a
 # gigabyte. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
 # -debug-actiongraph=FILE what is built for it.
-QUICK = . ./entity ./internal/disk ./internal/disk/seglog ./internal/paxos/...
+QUICK = . ./entity ./internal/node/disk ./internal/node/disk/seglog ./internal/paxos/...
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/internals/testing.md.'
 
-test-packed: ## the quick tests of internal/bucket, with every mutable record packed at once
-	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/bucket -packed
+test-packed: ## the quick tests of internal/store/bucket, with every mutable record packed at once
+	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/store/bucket -packed
 
 stress: ## the tests that were added or changed since BASE, COUNT times under CPU load; ONLY selects among them
 	PAXOSKV_REQUIRE=$${PAXOSKV_REQUIRE-all} $(GO) run ./tests/internal/stress -base '$(BASE)' -count $(COUNT) -only '$(value ONLY)'
@@ -60,7 +60,7 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 
 # The searches use all the CPU time that they get, so they do not run beside tests with timeouts.
 # Their results do not depend on how long they take.
-SEARCHES = ./tests/sim ./tests/explore ./internal/disk/seglog ./tests/entitymodel ./internal/disk/tree ./internal/paxos/acceptor
+SEARCHES = ./tests/sim ./tests/explore ./internal/node/disk/seglog ./tests/entitymodel ./internal/node/disk/tree ./internal/paxos/acceptor
 searches: ## the tests that only compute: the simulator, the model checkers and the storage
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
 
@@ -76,7 +76,7 @@ check-busy:
 
 # Each package may have two busy threads. With more packages at once, a call can exceed its default
 # timeout on a slow machine.
-WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node . ./internal/web ./tests/stock ./...))
+WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node . ./internal/serve/web ./tests/stock ./...))
 check-waiting:
 	@test -n '$(firstword $(WAITING))' || { echo 'go list found no packages'; exit 1; }
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
@@ -88,8 +88,8 @@ check-rest: # check-timed, without what the steps vet, test and chaos-short of C
 		EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
 
 # The packages whose goroutines share memory.
-SHARING = ./cmd/node ./internal/bucket ./internal/disk ./internal/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/driver ./internal/cleanstop ./internal/txn ./internal/coord ./internal/clocks ./internal/peers ./internal/report . ./app ./sup ./entity ./pauseuntil \
-	./actors/... ./internal/hosting ./internal/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/web/...
+SHARING = ./cmd/node ./internal/store/bucket ./internal/node/disk ./internal/node/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/node/driver ./internal/serve/cleanstop ./internal/store/txn ./internal/store/coord ./internal/node/clocks ./internal/node/peers ./internal/serve/report . ./app ./sup ./entity ./pauseuntil \
+	./actors/... ./internal/entities/hosting ./internal/entities/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/serve/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
 # in ergo" in docs/internals/testing.md. The flag is in GOFLAGS so that the programs that tests
 # build share the compiled packages.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/coord"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/store/coord"
 )
 
 // Campaign runs a leader election on key and calls lead each time this program becomes the leader.

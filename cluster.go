@@ -5,7 +5,7 @@ import (
 	"context"
 	"reflect"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // ClusterInfo is this node's view of the cluster.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/coord"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/coord"
 )
 
 // Config is a versioned value, such as a configuration. Each version is stored under its own

@@ -12,12 +12,12 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/actors"
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/hosting"
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
-	"github.com/paxoskv/paxoskv/internal/web/health"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/web/health"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // EntityKind is a *entity.Type or an entity.Kind.

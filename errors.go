@@ -1,7 +1,7 @@
 package paxoskv
 
 import (
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/term"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Silence sets the silence timeout, for which Start has no public option.

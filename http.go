@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/web"
-	"github.com/paxoskv/paxoskv/internal/web/page"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
+	"github.com/paxoskv/paxoskv/internal/serve/web/page"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so

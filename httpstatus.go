@@ -4,9 +4,9 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/paxoskv/paxoskv/internal/hosting"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
 )
 
 // HTTPStatus returns the status code with which your HTTP handler reports an error of the store or

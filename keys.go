@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Keys iterates over the entries of the bucket, ordered by encoded key. It yields every entry that

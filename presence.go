@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 )
 
 // WatchPresence reports the arrivals and departures of the bucket's keys, or of those that

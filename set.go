@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 

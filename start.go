@@ -11,13 +11,13 @@ import (
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/boot"
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/cookie"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/report"
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/base/cookie"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/boot"
+	"github.com/paxoskv/paxoskv/internal/serve/report"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Start starts a node and its store, and returns once a quorum is reachable. name has the form

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/internal/boot"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/boot"
 )
 
 // StartOption is an option of Start.

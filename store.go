@@ -10,8 +10,8 @@ import (
 
 	"github.com/ergo-services/ergo/node"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/serve/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Store is a handle to one bucket of the cluster, through a node of this program. Start returns

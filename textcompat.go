@@ -7,12 +7,12 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/coord"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
-	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/coord"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
 	"github.com/paxoskv/paxoskv/term"
 )
 

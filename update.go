@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Mutable lets a key that has no other ties be changed by Swap and Update, and erased by Delete.

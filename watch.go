@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // EventKind is the kind of an Event.

@@ -11,10 +11,10 @@ import (
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/cleanstop"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/serve/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // strategy allows ten restarts in ten seconds: in ergo, an intensity of N allows N-1 restarts.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/lib"
 
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 )
 
 // takeName registers the supervisor of a bucket under the name of its plan. The host of a kind of

@@ -17,11 +17,11 @@ import (
 	"github.com/paxoskv/paxoskv/actors/learner"
 	"github.com/paxoskv/paxoskv/actors/monitor"
 	"github.com/paxoskv/paxoskv/actors/proposer"
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/cleanstop"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/cleanstop"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // bucketMailboxSize is the mailbox size of each actor of a bucket, in messages.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 // Node is a discovered node.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 )
 
 // Links is the connection manager that Follow controls. *dist.Wire implements it.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 const (

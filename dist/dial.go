@@ -10,8 +10,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // dialTimeout bounds one TCP connect. After a partition heals, a peer is redialed within

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 )
 
 // A copied configuration, or a host that was replaced while still running, produces two running

@@ -10,7 +10,7 @@ import (
 	"net"
 
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
 )
 
 var errHandshakeTimeout = fmt.Errorf("%w: timed out", ErrHandshake)

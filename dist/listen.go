@@ -17,8 +17,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/neterr"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 
 	"github.com/ergo-services/ergo/node"
 )

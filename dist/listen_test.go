@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
 )
 
 // Any other name for loopback means loopback only.

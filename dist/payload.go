@@ -8,7 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/neterr"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // Reach classifies a failed connection attempt by the stage at which it failed.

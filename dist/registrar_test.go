@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 
 	"github.com/ergo-services/ergo/node"

@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
 	"github.com/paxoskv/paxoskv/dist/internal/linkset"
 	"github.com/paxoskv/paxoskv/dist/internal/shake"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 	"github.com/paxoskv/paxoskv/term"
 
 	"github.com/ergo-services/ergo/etf"

@@ -2,7 +2,7 @@ package dist
 
 import (
 	"github.com/paxoskv/paxoskv/dist/internal/ext"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"

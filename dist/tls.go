@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/paxoskv/paxoskv/internal/mtls"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/mtls"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // LoadTLS builds Options.TLS from PEM files: the certificate for this node's host, its private key,

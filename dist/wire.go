@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/ergoext"
-	"github.com/paxoskv/paxoskv/internal/mtls"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/mtls"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 
 	"github.com/ergo-services/ergo"
 	"github.com/ergo-services/ergo/gen"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
 )
 
 // The errors of an alarm that is refused. Nothing is saved, and the instance continues.

@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/entity/entitytest"
-	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
 func comparing(id string) entity.Key { return entity.Key{ID: id, Retention: time.Hour, Compare: true} }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
 // The errors of keyed calls. Test for them with errors.Is.

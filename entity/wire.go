@@ -7,10 +7,10 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/hosting"
-	"github.com/paxoskv/paxoskv/internal/statemerge"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 	"github.com/paxoskv/paxoskv/term"
 )
 

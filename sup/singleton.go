@@ -3,7 +3,7 @@ package sup
 import (
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
 )
 
 // Singleton returns a supervisor child that runs one instance of a process in the cluster. Add the

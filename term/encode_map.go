@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // maxPooledPairs is the size of the largest map whose buffers are returned to their pools.

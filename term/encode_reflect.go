@@ -9,7 +9,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // reflected appends r by the plan of its type. It follows ergo's rules for unregistered types, and

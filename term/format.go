@@ -11,7 +11,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // Format returns a Go value in Erlang syntax, on one line, as ~0tp does with the printable range

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // intoList assigns a tuple or a proper list to a slice or an array.

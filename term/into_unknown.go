@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // noteUnknownKey records a key for which the struct of a plan has no field.

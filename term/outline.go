@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // outline gives access to the parts of a valid term in canonical form, without decoding them. It

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // reserved lists the words that are atoms only when quoted. OTP 27 also reserves maybe and else;

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // plan has what Encode and DecodeInto need to know about a Go type, in any mode. It is computed

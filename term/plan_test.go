@@ -11,7 +11,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 

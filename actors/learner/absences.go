@@ -3,9 +3,9 @@ package learner
 import (
 	"context"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // absenceBytes is the size that is charged for each key of watch_absence, in addition to the key

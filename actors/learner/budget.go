@@ -7,7 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 )
 
 const (

@@ -9,13 +9,13 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/containers"
-	"github.com/paxoskv/paxoskv/internal/coord"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/containers"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/coord"
 )
 
 // claims has the locks and names that processes have requested from this actor. A request has a

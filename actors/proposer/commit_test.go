@@ -6,7 +6,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"

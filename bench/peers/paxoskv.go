@@ -17,9 +17,9 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/actors"
 	"github.com/paxoskv/paxoskv/dist"
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // A paxosNode is a PaxosKV node. Hold ties each key to its own process: Erase stops the process,

@@ -7,7 +7,7 @@ import (
 	ergo "github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // An entityType is an entity.Type with any state, and its methods.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/serve/doctor"
 )
 
 // One node of a host serves EPMD, so pausing that node would hide the healthy ones from commands.

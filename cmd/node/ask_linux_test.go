@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/serve/doctor"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 

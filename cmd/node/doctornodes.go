@@ -8,7 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/probe"
-	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/serve/doctor"
 )
 
 // doctorNodes are the nodes from which the doctor starts.

@@ -6,8 +6,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // errNotEmptiable is returned for a bucket that was not declared emptiable.

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/cmd/node/ptytest"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
-	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/progname"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 )
 

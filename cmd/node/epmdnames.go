@@ -12,7 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 )
 
 // nameReserver returns a function that registers the name of node n with EPMD until ctx is

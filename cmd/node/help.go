@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 )
 
 // helpWidth is the width of help text, in columns.

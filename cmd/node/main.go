@@ -18,8 +18,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
-	"github.com/paxoskv/paxoskv/internal/cookie"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/cookie"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 )
 
 // Exit statuses. The doctor command has its own.

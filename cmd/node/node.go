@@ -16,11 +16,11 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/boot"
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/doctor"
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/web"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/boot"
+	"github.com/paxoskv/paxoskv/internal/serve/doctor"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // node is a running node.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
-	"github.com/paxoskv/paxoskv/internal/status/logqueue"
+	"github.com/paxoskv/paxoskv/internal/base/status/logqueue"
 )
 
 // nodeLog is the standard error of a process that runs nodes. It queues its output, so neither a

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/node/disk"
 )
 
 const renameHelp = `Renames the nodes of a cluster in the data directory of one node. Stop all nodes first, and then run the command

@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
-	"github.com/paxoskv/paxoskv/internal/progname"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // session is the state that commands share. The program runs one command in a session, and a shell

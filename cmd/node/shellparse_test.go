@@ -12,7 +12,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
-	"github.com/paxoskv/paxoskv/internal/progname"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 )
 
 // newSession returns the session of a shell script, without a cluster.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/access"
+	"github.com/paxoskv/paxoskv/internal/serve/access"
 )
 
 const tokenHelp = `Creates an access token for HTTP clients. It prints the access token on standard error, and its line for

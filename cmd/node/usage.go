@@ -7,7 +7,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/spf13/cobra"
 
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 const usageHelp = `

@@ -13,8 +13,8 @@ import (
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
-	"github.com/paxoskv/paxoskv/internal/neterr"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 const watchHelp = `

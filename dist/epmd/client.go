@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/neterr"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 )
 
 // requestError reports a request that did not reach EPMD or got no reply.

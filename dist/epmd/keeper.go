@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 // Keeper keeps one node registered with the local EPMD, and registers again whenever EPMD restarts.

@@ -14,7 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
 )
 
 // maxPending limits the connections that are not registrations. At the limit, the oldest is closed,

@@ -14,7 +14,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
 )
 
 // ErrNoAlarm is the result of [FireAlarm] for an entity without a pending alarm.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/handlerenv"
-	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 	"github.com/paxoskv/paxoskv/term"
 )
 

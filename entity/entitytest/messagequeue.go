@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/handlerenv"
-	"github.com/paxoskv/paxoskv/internal/hosting"
-	"github.com/paxoskv/paxoskv/internal/hosting/messages"
+	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/messages"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
 // This file keeps and runs the messages of a World.

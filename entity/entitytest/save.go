@@ -9,11 +9,11 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/entitykey"
-	"github.com/paxoskv/paxoskv/internal/handlerenv"
-	"github.com/paxoskv/paxoskv/internal/hosting"
-	"github.com/paxoskv/paxoskv/internal/hosting/messages"
-	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/messages"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 )
 

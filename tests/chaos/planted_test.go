@@ -29,50 +29,50 @@ var planted = map[string]struct {
 	finds string
 }{
 	"an acceptor that forgets at restart": {
-		[]overlay.Edit{{File: "internal/driver/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
+		[]overlay.Edit{{File: "internal/node/driver/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
 		[]string{"-faults=kill kill kill oneway slow"}, "not linearizable|one put took effect twice"},
 	"the end of a process that nobody notices": {
 		[]overlay.Edit{{File: "actors/monitor/processes.go", Old: "		s.store.Driver.Gone(gs...)\n"}},
 		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"an fsync left out": {
-		[]overlay.Edit{{File: "internal/disk/seglog/tail.go", Old: "		return g.file.Sync()\n", New: "		return nil\n"}},
+		[]overlay.Edit{{File: "internal/node/disk/seglog/tail.go", Old: "		return g.file.Sync()\n", New: "		return nil\n"}},
 		powerCuts, "not linearizable|one put took effect twice|damaged"},
 	"a segment whose name is not synced": {
-		[]overlay.Edit{{File: "internal/disk/seglog/tail.go", Old: "l.options.FS.SyncDir(l.dir())", New: "nil"}},
+		[]overlay.Edit{{File: "internal/node/disk/seglog/tail.go", Old: "l.options.FS.SyncDir(l.dir())", New: "nil"}},
 		powerCuts, "damaged"},
 	"a cleaner that drops kills": {
-		[]overlay.Edit{{File: "internal/disk/seglog/kills.go", Old: "return record.segment() != in.number && ", New: "return false && "}},
+		[]overlay.Edit{{File: "internal/node/disk/seglog/kills.go", Old: "return record.segment() != in.number && ", New: "return false && "}},
 		powerCuts, "damaged"},
 	"a conversion that does not sync its plan": {
-		[]overlay.Edit{{File: "internal/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
+		[]overlay.Edit{{File: "internal/node/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
 	if err := errors.Join(err, f.Close());`}},
 		[]string{"-upgrade", "-data=4"}, "damaged"},
 	"a value whose checksum is not verified": {
-		[]overlay.Edit{{File: "internal/disk/seglog/entry.go", Old: "	return e.valueBytes == 0 ||\n", New: "	return true ||\n"}},
+		[]overlay.Edit{{File: "internal/node/disk/seglog/entry.go", Old: "	return e.valueBytes == 0 ||\n", New: "	return true ||\n"}},
 		damageRun, wrongValue},
 	"a repair that is not written": {
 		[]overlay.Edit{{File: "internal/paxos/acceptor/damage.go", Old: "	out.Writes = append(out.Writes, w)\n"}},
 		damageRun, "scrub (leaves|finds) damage|" + damagedCall},
 	"answers before the record is on the disk": {
-		[]overlay.Edit{{File: "internal/disk/append.go", Old: "	b, err := s.batchOf(ws)\n", New: `	late = append(late, ws...)
+		[]overlay.Edit{{File: "internal/node/disk/append.go", Old: "	b, err := s.batchOf(ws)\n", New: `	late = append(late, ws...)
 	if len(late) < 40 {
 		return nil
 	}
 	ws, late = late, nil
 	b, err := s.batchOf(ws)
-`}, {File: "internal/disk/append.go", Old: "// Append makes", New: "var late []paxos.Write\n\n// Append makes"}},
+`}, {File: "internal/node/disk/append.go", Old: "// Append makes", New: "var late []paxos.Write\n\n// Append makes"}},
 		powerCuts, "not linearizable|one put took effect twice"},
 	"an empty that ignores its generation": {
 		[]overlay.Edit{{File: "actors/proposer/proposer.go", Old: "	if generation.IsZero() {\n", New: "	if true {\n"}},
 		[]string{"-faults=pause"}, lostEntry},
 	"a put that ignores its ballot window": {
-		[]overlay.Edit{{File: "internal/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier"}},
+		[]overlay.Edit{{File: "internal/store/bucket/put.go", Old: ", Window: q.Window, Earlier: q.Earlier"}},
 		[]string{"-faults=pause"}, lateAttempt},
 	"a retried swap that ignores its earlier attempts": {
-		[]overlay.Edit{{File: "internal/bucket/swap.go", Old: ", Earlier: q.Earlier,", New: ","}},
+		[]overlay.Edit{{File: "internal/store/bucket/swap.go", Old: ", Earlier: q.Earlier,", New: ","}},
 		[]string{"-faults=oneway"}, deniedWrite},
 	"an update that is repeated after an indeterminate swap": {
-		[]overlay.Edit{{File: "internal/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, maxPermitTime/2) // 100 ms
+		[]overlay.Edit{{File: "internal/store/bucket/update.go", Old: "		a, err := b.replace(ctx, cur, next)\n", New: `		attempt, cancel := context.WithTimeout(ctx, maxPermitTime/2) // 100 ms
 		a, err := b.replace(attempt, cur, next)
 		if cancel(); errors.Is(err, status.ErrIndeterminate) && ctx.Err() == nil {
 			cur, current = nil, false
@@ -81,25 +81,25 @@ var planted = map[string]struct {
 `}},
 		[]string{"-faults=slow"}, repeatedWrite + "|" + deniedWrite},
 	"a renewal that is only acknowledged": {
-		[]overlay.Edit{{File: "internal/bucket/extend.go", Old: "if deadline.Deadline <= paxos.Deadline(cur.Ties) {", New: "if true {"}},
+		[]overlay.Edit{{File: "internal/store/bucket/extend.go", Old: "if deadline.Deadline <= paxos.Deadline(cur.Ties) {", New: "if true {"}},
 		[]string{"-faults=slow"}, earlyErasure},
 	"a holder that forgets its deadline at a renewal": {
 		[]overlay.Edit{{File: "internal/paxos/confirm/groups.go", Old: "o.deadline = earliestDeadline(e.Ties)\n", New: "o.deadline = 0\n"}},
 		[]string{"-test.run=^TestRenewedHoldersAreNotifiedInPartition$"}, lateNotice},
 	"a lock that two hold": {
-		[]overlay.Edit{{File: "internal/coord/claim.go", Old: "own = a.Created || ", New: "own = true || "}},
+		[]overlay.Edit{{File: "internal/store/coord/claim.go", Old: "own = a.Created || ", New: "own = true || "}},
 		[]string{"-faults=slow"}, "two held a lock at once|no higher token"},
 	"a lock that ends too soon": {
-		[]overlay.Edit{{File: "internal/coord/claim.go", Old: "	if !c.isOnCallersNode() {", New: "	q.Ties = slices.Clone(q.Ties)\n	q.Until(time.Now().Add(10 * time.Millisecond))\n	if !c.isOnCallersNode() {"}},
+		[]overlay.Edit{{File: "internal/store/coord/claim.go", Old: "	if !c.isOnCallersNode() {", New: "	q.Ties = slices.Clone(q.Ties)\n	q.Until(time.Now().Add(10 * time.Millisecond))\n	if !c.isOnCallersNode() {"}},
 		[]string{"-faults=clock"}, "a lock was lost though nothing was wrong"},
 	"a session that takes every lock for its own": {
-		[]overlay.Edit{{File: "internal/coord/sessionlock.go", Old: "{ return k.session.holds(e) }", New: "{ return true }"}},
+		[]overlay.Edit{{File: "internal/store/coord/sessionlock.go", Old: "{ return k.session.holds(e) }", New: "{ return true }"}},
 		[]string{"-faults=slow"}, "two held a lock at once|no higher token, in HTTP"},
 	"a session's renewal that is only acknowledged": {
-		[]overlay.Edit{{File: "internal/coord/session.go", Old: "s.since, bucket.After(s.TTL))", New: "s.since, bucket.After(time.Millisecond))"}},
+		[]overlay.Edit{{File: "internal/store/coord/session.go", Old: "s.since, bucket.After(s.TTL))", New: "s.since, bucket.After(time.Millisecond))"}},
 		[]string{"-faults=slow"}, earlySessionEnd + "|before a value below could be erased"},
 	"a key that is not tied to its session": {
-		[]overlay.Edit{{File: "internal/web/textwrite.go", Old: "	q.Tie(session.Tie())\n"}},
+		[]overlay.Edit{{File: "internal/serve/web/textwrite.go", Old: "	q.Tie(session.Tie())\n"}},
 		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"a queue that skips some waiters": {
 		[]overlay.Edit{{File: "internal/paxos/lockqueue/coordinator.go", Old: "!n.late && (", New: "!n.late && n.ticket%2 == 0 && ("}},
@@ -109,52 +109,52 @@ var planted = map[string]struct {
 		// The audit of a backup could find it before the listings do.
 		[]string{"-faults=isolate isolate oneway lossy", "-size=5", "-no-ledgers"}, notLinearizable + "|" + deniedWrite},
 	"a transaction without validation": {
-		[]overlay.Edit{{File: "internal/txn/commit.go", Old: "		return a.validate(ctx, k)\n", New: "		return nil\n"}},
+		[]overlay.Edit{{File: "internal/store/txn/commit.go", Old: "		return a.validate(ctx, k)\n", New: "		return nil\n"}},
 		[]string{"-faults=slow"}, notSerializable + "|" + unevenSum},
 	"an entity's request that is resent after an indeterminate result": {
-		[]overlay.Edit{{File: "internal/hosting/outcome.go", Old: "o.verdict == moved || ", New: "o.verdict == moved || o.verdict == indeterminate || "}},
+		[]overlay.Edit{{File: "internal/entities/hosting/outcome.go", Old: "o.verdict == moved || ", New: "o.verdict == moved || o.verdict == indeterminate || "}},
 		[]string{"-entities", "-faults=slow"}, repeatedIncrement + "|" + refusedIncrement},
 	"an entity's save that is not fenced": {
-		[]overlay.Edit{{File: "internal/hosting/fenced/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
+		[]overlay.Edit{{File: "internal/entities/hosting/fenced/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
 		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.tenure.Owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},
 		[]string{"-entities", "-faults=pause", "-time=60s", "-every=2s"}, lostIncrement + "|" + staleToken},
 	"a batched call that replies before the save": {
-		[]overlay.Edit{{File: "internal/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
 		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
 	"an alarm without a hint": {
-		[]overlay.Edit{{File: "internal/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
 	"an alarm that fires by the local clock": {
-		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},
-			{File: "internal/hosting/alarm.go", Old: "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},
+			{File: "internal/entities/hosting/alarm.go", Old: "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", New: "reached, err := time.Now(), in.ctx.Err()"}},
 		[]string{"-entities", "-faults=clock", "-every=2s"}, alarms.Early},
 	"a cancellation that keeps the alarm": {
-		[]overlay.Edit{{File: "internal/hosting/alarm.go", Old: "return fenced.CancelAlarm, nil", New: "return fenced.KeepAlarm, nil"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/alarm.go", Old: "return fenced.CancelAlarm, nil", New: "return fenced.KeepAlarm, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Canceled},
 	// The creation of the receipt still fails, so the repeated call has no second effect.
 	"a keyed call without a read of its receipt": {
-		[]overlay.Edit{{File: "internal/hosting/verify.go", Old: "	if reply != nil {\n", New: "	if false {\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/verify.go", Old: "	if reply != nil {\n", New: "	if false {\n"}},
 		transferRun, failedKeyedCall + "|" + transfers.Undocumented},
 	"a keyed call that saves no receipt": {
-		[]overlay.Edit{{File: "internal/hosting/save.go", Old: "		w.AddReceipt(entitykey.ReceiptKey(s.Kind, s.ID, s.CallKey), s.Reply, s.ExpiresAt)\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/save.go", Old: "		w.AddReceipt(entitykey.ReceiptKey(s.Kind, s.ID, s.CallKey), s.Reply, s.ExpiresAt)\n"}},
 		transferRun, transfers.RepeatedCall},
 	"a keyed call that is not repeated after a crash": {
-		[]overlay.Edit{{File: "internal/hosting/keyed.go", Old: "r.count <= maxRepeats &&", New: "false &&"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/keyed.go", Old: "r.count <= maxRepeats &&", New: "false &&"}},
 		[]string{"-entities", "-faults=kill", "-disk", "-every=6s", "-time=60s"}, failedKeyedCall},
 	"a message that is not deleted with the save": {
-		[]overlay.Edit{{File: "internal/hosting/fenced/writes.go", Old: "	w.Cancel(t, valueBytes)\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/fenced/writes.go", Old: "	w.Cancel(t, valueBytes)\n"}},
 		transferRun, transfers.WrongSum},
 	"a message that does not wait for its predecessor": {
-		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "ended != AllEnded && !yield(followed)", New: "false && !yield(followed)"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/messages/store.go", Old: "ended != AllEnded && !yield(followed)", New: "false && !yield(followed)"}},
 		transferRun, transfers.BrokenAfter},
 	"a timer that does not wait for its time": {
-		[]overlay.Edit{{File: "internal/hosting/messages/store.go", Old: "	if m.IsTimer {\n", New: "	if false {\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/messages/store.go", Old: "	if m.IsTimer {\n", New: "	if false {\n"}},
 		transferRun, transfers.EarlyTimer},
 	"a cancellation that keeps the timer": {
-		[]overlay.Edit{{File: "internal/hosting/save.go", Old: "			w.Cancel(t, 0)\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/save.go", Old: "			w.Cancel(t, 0)\n"}},
 		transferRun, transfers.CanceledTimer},
 }
 

@@ -30,27 +30,27 @@ var layers = []string{
 	"app", "sup", "entity",
 	".",
 	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
-	"internal/boot", "internal/cleanstop",
-	"internal/hosting", "internal/hosting/fenced", "internal/hosting/lifecycle", "internal/hosting/messages", "internal/statemerge", "internal/handlerenv",
-	"internal/web", "internal/web/page", "internal/web/connections", "internal/web/metrics", "internal/web/health",
-	"internal/web/budget", "internal/access",
-	"internal/doctor",
-	"internal/request",
-	"internal/report",
-	"internal/coord",
-	"internal/bucket", "internal/bucket/roster", "internal/txn", "internal/readcache", "internal/entitykey", "internal/stopstate",
-	"internal/driver", "internal/clocks", "internal/tracing",
-	"internal/peers",
-	"internal/disk", "internal/disk/seglog", "internal/disk/packfs", "internal/disk/tree", "internal/disk/vfs", "internal/disk/fault",
-	"internal/disk/seal", "internal/codec",
+	"internal/serve/boot", "internal/serve/cleanstop",
+	"internal/entities/hosting", "internal/entities/hosting/fenced", "internal/entities/hosting/lifecycle", "internal/entities/hosting/messages", "internal/entities/statemerge", "internal/entities/handlerenv",
+	"internal/serve/web", "internal/serve/web/page", "internal/serve/web/connections", "internal/serve/web/metrics", "internal/serve/web/health",
+	"internal/serve/web/budget", "internal/serve/access",
+	"internal/serve/doctor",
+	"internal/serve/request",
+	"internal/serve/report",
+	"internal/store/coord",
+	"internal/store/bucket", "internal/store/bucket/roster", "internal/store/txn", "internal/store/readcache", "internal/store/entitykey", "internal/store/stopstate",
+	"internal/node/driver", "internal/node/clocks", "internal/node/tracing",
+	"internal/node/peers",
+	"internal/node/disk", "internal/node/disk/seglog", "internal/node/disk/packfs", "internal/node/disk/tree", "internal/node/disk/vfs", "internal/node/disk/fault",
+	"internal/node/disk/seal", "internal/node/codec",
 	"internal/paxos/observer", "internal/paxos/lockqueue", "internal/paxos/confirm", "internal/paxos/watch",
 	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/transfer", "internal/paxos/proposer",
 	"internal/paxos/acceptor", "internal/paxos/capacity", "internal/paxos",
 	"discover", "dist", "pauseuntil",
-	"internal/containers", "internal/cookie", "internal/memory", "internal/mtls", "internal/neterr", "internal/sleep",
-	"internal/progname", "internal/typed", "internal/status", "internal/ergoext",
+	"internal/base/containers", "internal/base/cookie", "internal/node/memory", "internal/base/mtls", "internal/base/neterr", "internal/base/sleep",
+	"internal/base/progname", "internal/base/typed", "internal/base/status", "internal/base/ergoext",
 	"term",
-	"internal/termfmt",
+	"internal/base/termfmt",
 }
 
 // layerOf returns the position of a directory in layers, or -1.
@@ -100,7 +100,7 @@ var pure = []string{"cmp", "container/heap", "encoding/binary", "fmt", "hash/fnv
 	"unicode/utf8"}
 
 func TestCoreIsPure(t *testing.T) {
-	core := regexp.MustCompile(`^internal/(paxos|containers)(/|$)`)
+	core := regexp.MustCompile(`^internal/(paxos|base/containers)(/|$)`)
 	checked := 0
 	for _, file := range productionFiles(t) {
 		if !core.MatchString(file) {
@@ -231,7 +231,7 @@ func TestNoInternalTypesInTheAPI(t *testing.T) {
 }
 
 // driverDir is the only production package that may change the state machine.
-const driverDir = "internal/driver"
+const driverDir = "internal/node/driver"
 
 // access is what a package outside the core may do with a type or function of the core.
 type access int
@@ -277,8 +277,8 @@ func TestOnlyDriverChangesStateMachine(t *testing.T) {
 	require.Empty(t, c.violations)
 
 	for _, planted := range []struct{ dir, statement, want string }{
-		{"internal/bucket", "n.Tick(0, nil)", "machine.Node.Tick"},
-		{"internal/bucket", "observer.Inputs{}.Unsubscribe(0, nil, nil)", "observer.Inputs.Unsubscribe"},
+		{"internal/store/bucket", "n.Tick(0, nil)", "machine.Node.Tick"},
+		{"internal/store/bucket", "observer.Inputs{}.Unsubscribe(0, nil, nil)", "observer.Inputs.Unsubscribe"},
 		{driverDir, "_ = n.Member", "membership.Member"},
 		{driverDir, "n.Acceptor.Step(0, nil, n.ProposerID(), nil, nil)", "acceptor.Acceptor.Step"},
 		{driverDir, "_ = n.State", "machine.Replica.State"}, // promoted from an embedded component

@@ -20,7 +20,7 @@ func TestClientsBuildNoRequests(t *testing.T) {
 		if slices.Contains(clients, path.Dir(file)) {
 			source, err := os.ReadFile(file)
 			require.NoError(t, err)
-			require.Empty(t, string(built.Find(source)), "%s: add a Call to internal/request/calls.go", file)
+			require.Empty(t, string(built.Find(source)), "%s: add a Call to internal/serve/request/calls.go", file)
 			checked++
 		}
 	}

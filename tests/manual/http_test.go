@@ -65,7 +65,7 @@ func TestHTTPPageMatchesOpenAPI(t *testing.T) {
 type openAPI jsonObject
 
 func readOpenAPI(t *testing.T) (api openAPI) {
-	text, err := os.ReadFile(root + "/internal/web/openapi.json")
+	text, err := os.ReadFile(root + "/internal/serve/web/openapi.json")
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &api))
 	return api

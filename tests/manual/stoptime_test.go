@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 )
 
 // A clean stop takes up to about 7 s more than the handover timeout, and 10 s more with entities.

@@ -15,7 +15,7 @@ import (
 func TestQuotedMessagesOfEntitiesExist(t *testing.T) {
 	var literals []string
 	for _, pattern := range []string{
-		"entity/*.go", "internal/hosting/*.go", "internal/entitykey/*.go", "term/errors.go",
+		"entity/*.go", "internal/entities/hosting/*.go", "internal/store/entitykey/*.go", "term/errors.go",
 		"clients/erlang/paxos_kv/src/*.erl",
 	} {
 		files, err := filepath.Glob(filepath.Join(root, pattern))

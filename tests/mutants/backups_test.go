@@ -3,7 +3,7 @@ package mutants
 // tornBackup is the failure of a check that finds a part of a transaction in a backup.
 const tornBackup = "a backup has a part of a transaction"
 
-const catchUpFile, changeLogsFile = "internal/txn/catchup.go", "internal/txn/changelogs.go"
+const catchUpFile, changeLogsFile = "internal/store/txn/catchup.go", "internal/store/txn/changelogs.go"
 
 // backups are mutants of the rules under "Backups" in docs/internals/protocol.md.
 var backups = []fault{
@@ -23,7 +23,7 @@ var backups = []fault{
 		one(catchUpFile, "checkStillPaused(ctx, b.source, since)", "map[paxos.Rev]error{}[since]"),
 		ofTxn("TestBackupHasWholeTransfers"), tornBackup},
 	{"a backup that takes a later pause for its own",
-		one("internal/txn/pause.go", " || pause.Since() != since", ""),
+		one("internal/store/txn/pause.go", " || pause.Since() != since", ""),
 		ofTxn("TestBackupHasWholeTransfers"), tornBackup},
 	{"a backup that reads only one reply of a log",
 		one(changeLogsFile, "isComplete && inv.End", "true"),

@@ -3,10 +3,12 @@ package mutants
 import "slices"
 
 // ofLog is a test of package seglog by its name.
-func ofLog(test string) check { return check{pkg: "../internal/disk/seglog", test: "^" + test + "$"} }
+func ofLog(test string) check {
+	return check{pkg: "../internal/node/disk/seglog", test: "^" + test + "$"}
+}
 
 // inLog is an edit of a file of package seglog.
-func inLog(file, old, new string) []edit { return one("internal/disk/seglog/"+file, old, new) }
+func inLog(file, old, new string) []edit { return one("internal/node/disk/seglog/"+file, old, new) }
 
 // logModel stops at the first seed that fails.
 var logModel = ofLog("TestModel")
@@ -75,7 +77,7 @@ var logOrders = []fault{
 }
 
 // inPacked is an edit of a file of package packfs.
-func inPacked(file, old, new string) []edit { return one("internal/disk/packfs/"+file, old, new) }
+func inPacked(file, old, new string) []edit { return one("internal/node/disk/packfs/"+file, old, new) }
 
 // packedOrders are faults in the order in which the table of the packed files changes.
 var packedOrders = []fault{
@@ -97,7 +99,7 @@ var packedOrders = []fault{
 }
 
 func ofPacked(test string) check {
-	return check{pkg: "../internal/disk/packfs", test: "^" + test + "$"}
+	return check{pkg: "../internal/node/disk/packfs", test: "^" + test + "$"}
 }
 
 // logRecords are faults in which records are live.

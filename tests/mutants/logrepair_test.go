@@ -25,6 +25,6 @@ var logRepairs = []fault{
 		inLog("read.go", " && e.hasIntactHead(id)", ""),
 		ofLog("TestDamagedNameDoesNotPassForAnother"), "damage is not noticed"},
 	{"a damaged intent that is loaded as a stub",
-		one("internal/disk/record.go", "e.WithValue(e.Value[:1])", `e.WithValue("")`),
+		one("internal/node/disk/record.go", "e.WithValue(e.Value[:1])", `e.WithValue("")`),
 		inDisk("TestDamagedValueThatNoStubStandsForIsLostRecord"), "passes for a stub"},
 }

@@ -77,8 +77,8 @@ func requireDetected(t *testing.T, faults []fault) {
 
 // untimed are the packages whose checks count steps or run in virtual time, so that a lack of CPU
 // time only delays them.
-var untimed = []string{"", "sim", "explore", "script", txnPackage, "../internal/bucket/roster",
-	"../internal/disk", "../internal/disk/packfs", "../internal/disk/seglog", "../internal/hosting/fenced"}
+var untimed = []string{"", "sim", "explore", "script", txnPackage, "../internal/store/bucket/roster",
+	"../internal/node/disk", "../internal/node/disk/packfs", "../internal/node/disk/seglog", "../internal/entities/hosting/fenced"}
 
 // isTimed reports whether the check of a mutant may depend on real time.
 func (f fault) isTimed() bool { return !slices.Contains(untimed, f.check.pkg) }

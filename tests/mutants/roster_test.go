@@ -1,10 +1,10 @@
 package mutants
 
-const rosterFile, endingFile = "internal/bucket/roster/roster.go", "internal/bucket/roster/ending.go"
+const rosterFile, endingFile = "internal/store/bucket/roster/roster.go", "internal/store/bucket/roster/ending.go"
 
 var (
-	rosterSchedules = check{pkg: "../internal/bucket/roster", test: "^TestSchedulesKeepKeysUntilLastLeaves$"}
-	rosterUpgrades  = check{pkg: "../internal/bucket/roster", test: "^TestSchedulesOfRollingUpgrade$"}
+	rosterSchedules = check{pkg: "../internal/store/bucket/roster", test: "^TestSchedulesKeepKeysUntilLastLeaves$"}
+	rosterUpgrades  = check{pkg: "../internal/store/bucket/roster", test: "^TestSchedulesOfRollingUpgrade$"}
 )
 
 // rosters are mutants of the rules under "The last supervisor" in docs/internals/protocol.md.

@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/web/page"
+	"github.com/paxoskv/paxoskv/internal/serve/web/page"
 )
 
 // serve serves the page with a cluster of these nodes, of which the first three have seats. It says
 // what a node would, so that a test can look at the page with names that no machine here has.
 func serve(t *testing.T, nodes []string, keys ...string) (url string) {
 	files := http.NewServeMux()
-	files.Handle("/", http.FileServer(http.Dir("../../internal/web/page/static")))
+	files.Handle("/", http.FileServer(http.Dir("../../internal/serve/web/page/static")))
 	files.HandleFunc("/live", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
 		for { // the same keys again, as another member would tell them

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/node/disk"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/repo"
@@ -22,7 +22,7 @@ import (
 func TestUpgradeKeepsInterruptedTransactionsWhole(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	out, err := exec.Command("tar", "-xzf", repo.Path("internal/disk/testdata/format6.tar.gz"), "-C", dir).CombinedOutput()
+	out, err := exec.Command("tar", "-xzf", repo.Path("internal/node/disk/testdata/format6.tar.gz"), "-C", dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	c := cluster.New(t, cluster.Setup{Disk: dir})
 

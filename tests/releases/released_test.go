@@ -69,7 +69,7 @@ func untaken(t *testing.T, program, by string) (lacks []string) {
 // Programs that ask a node by HTTP go on: what the description of a release has is in
 // today's, which is tested against the server.
 func TestReleasedHTTPAPIIsServed(t *testing.T) {
-	const description = "internal/web/openapi.json"
+	const description = "internal/serve/web/openapi.json"
 	release.Each(t, func(t *testing.T, r release.Release) {
 		var old, now any
 		require.NoError(t, json.Unmarshal([]byte(r.Read(t, description)), &old))

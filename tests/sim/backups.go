@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
 )
 
 // BackupStats counts the outcomes of backups.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // This file has the checks of repairs and of lost entries.

@@ -3,7 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 
-	"github.com/paxoskv/paxoskv/internal/disk/disktest"
+	"github.com/paxoskv/paxoskv/internal/node/disk/disktest"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 	"github.com/paxoskv/paxoskv/tests/support/linear"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
-	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
 )
 
 // txnStore connects package txn to the state machine of an incarnation, as package bucket does. It

@@ -21,7 +21,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 )
 
 // Names is the size of the pool of client node names. The pool is bounded because a member

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/internal/driver"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 )
 
 // ErrUsage is wrapped by errors that report an invalid command line.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/cookie"
+	"github.com/paxoskv/paxoskv/internal/base/cookie"
 )
 
 func writeCookie(t *testing.T, path, text string, mode os.FileMode) {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
-	"github.com/paxoskv/paxoskv/internal/progname"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 // EnvPrefix is the prefix of the environment variables that set flags.

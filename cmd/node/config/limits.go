@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/driver"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 )
 
 // limitOf returns the field of l with the given command-line name, or nil.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/ergoext"
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 )
 
 // MostNodes is the highest node number. Node n dials 2n names, so this bounds the cost of a typo.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/paxoskv/paxoskv/internal/cookie"
+	"github.com/paxoskv/paxoskv/internal/base/cookie"
 )
 
 const formerCookie = "former-cookie"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/paxoskv/paxoskv/internal/neterr"
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
 )
 
 // Nodes listen below the ephemeral port range. When a node dials a dead peer on an ephemeral port,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/paxoskv/paxoskv/cmd/node/client"
-	"github.com/paxoskv/paxoskv/internal/doctor"
+	"github.com/paxoskv/paxoskv/internal/serve/doctor"
 )
 
 // probeNode connects to the named node and fetches its report.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 // Pipe runs the lines of a script until EOF or until ctx is done. A command that is running at that

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // The functions in this file validate a name before package termfmt encodes it, because names come

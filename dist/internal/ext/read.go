@@ -6,7 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 // Reader consumes terms from the front of a byte slice. Errors are sticky: after the first, reads

@@ -3,7 +3,7 @@ package ext
 import (
 	"errors"
 
-	"github.com/paxoskv/paxoskv/internal/termfmt"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

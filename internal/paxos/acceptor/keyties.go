@@ -1,7 +1,7 @@
 package acceptor
 
 import (
-	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"math"
 
-	"github.com/paxoskv/paxoskv/internal/containers"
+	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
 )

@@ -36,7 +36,7 @@ func editErlang(module, old, replacement string) overlay.Edit {
 }
 
 // evictAtOnce starts a move without waiting until the instance is quiet.
-var evictAtOnce = edit("internal/hosting/moves.go", "lifecycle.Misplaced", "lifecycle.Evicted")
+var evictAtOnce = edit("internal/entities/hosting/moves.go", "lifecycle.Misplaced", "lifecycle.Evicted")
 
 const (
 	slowStopLog = "		in.after(h.Shutdown, in.logSlowStop)\n"
@@ -47,48 +47,48 @@ const (
 
 var mutants = map[string]mutant{
 	"a stop that does not finish its requests": {
-		[]overlay.Edit{edit("internal/cleanstop/cleanstop.go", "	s.Gate.Close()\n", "	if true {\n		return\n	}\n")},
+		[]overlay.Edit{edit("internal/serve/cleanstop/cleanstop.go", "	s.Gate.Close()\n", "	if true {\n		return\n	}\n")},
 		"restart", "a call has failed: .*(no response|status 504|indeterminate)"},
 	"a stopping node that stays ready": {
-		[]overlay.Edit{edit("internal/web/health/checks.go", "case phase != stopstate.NotStopping:", "case false:")},
+		[]overlay.Edit{edit("internal/serve/web/health/checks.go", "case phase != stopstate.NotStopping:", "case false:")},
 		"restart", "passes /readyz while it stops"},
 	"waiters that stay on a stopping node": {
-		[]overlay.Edit{edit("internal/coord/claimqueue.go", "<-s.Gate.Closed()", "<-make(chan struct{})")},
+		[]overlay.Edit{edit("internal/store/coord/claimqueue.go", "<-s.Gate.Closed()", "<-make(chan struct{})")},
 		"restart", "a call has failed: waiter|requests are still running"},
 	"watches that stay on a stopping node": {
-		[]overlay.Edit{edit("internal/bucket/watch.go", ", stopping: b.Store().Gate.Closed()}", "}")},
+		[]overlay.Edit{edit("internal/store/bucket/watch.go", ", stopping: b.Store().Gate.Closed()}", "}")},
 		"restart", "a call has failed: watch|requests are still running"},
 	"a kind that stops routing before the others have drained": {
-		[]overlay.Edit{edit("internal/hosting/registry.go", "bucket.Shared[registry](store).find(kind)", "nil")},
+		[]overlay.Edit{edit("internal/entities/hosting/registry.go", "bucket.Shared[registry](store).find(kind)", "nil")},
 		"restart", "a call has failed: call between kinds"},
 	"a member that leaves while another node saves": {
-		[]overlay.Edit{edit("internal/cleanstop/needs.go", "!v.quorumStays && !v.anyHandingOver", "false")},
+		[]overlay.Edit{edit("internal/serve/cleanstop/needs.go", "!v.quorumStays && !v.anyHandingOver", "false")},
 		"outage-go", lostState},
 	"a member that leaves while an Erlang host saves": {
-		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.losesQuorum() && st.hosts.mayDrain(st.handover, st.store)", "false")},
+		[]overlay.Edit{edit("internal/serve/cleanstop/needs.go", "v.losesQuorum() && st.hosts.mayDrain(st.handover, st.store)", "false")},
 		"outage-erlang", lostState},
 	"a member that leaves while holders need it": {
-		[]overlay.Edit{edit("internal/cleanstop/needs.go", "v.quorumStays && v.holdersDepend", "false")},
+		[]overlay.Edit{edit("internal/serve/cleanstop/needs.go", "v.quorumStays && v.holdersDepend", "false")},
 		"cookie", "holder.was.notified|another node may start them|status 1 of .lock"},
 	"a node that does not notify systemd": {
 		[]overlay.Edit{edit("cmd/node/serve.go", "	go notifyWhenReady(ctx, n)\n", "")},
 		"restart", "has not sent READY=1"},
 	"a move that drops a backlog": {
-		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog,
+		[]overlay.Edit{evictAtOnce, edit("internal/entities/hosting/instance.go", slowStopLog,
 			"		in.after(h.Shutdown/2, func() {\n			for in.inbox.pop() != nil {\n			}\n			in.hurry()\n		})\n")},
 		"scale", "a cast is lost|" + blockedCast},
 	"a normal exit that drops casts": {
-		[]overlay.Edit{edit("internal/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
+		[]overlay.Edit{edit("internal/entities/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
 		"token", "a cast is lost"},
 	"a move that ends a callback": {
-		[]overlay.Edit{evictAtOnce, edit("internal/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
+		[]overlay.Edit{evictAtOnce, edit("internal/entities/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},
 		"scale", "two instances overlap|a call has failed: burst|" + blockedCast},
 	"an alarm that fires by the local clock": {
-		[]overlay.Edit{edit("internal/hosting/alarm.go", "now, _ := h.store.Driver.Clocks.QuorumTime()", "now := time.Now()"),
-			edit("internal/hosting/alarm.go", "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
+		[]overlay.Edit{edit("internal/entities/hosting/alarm.go", "now, _ := h.store.Driver.Clocks.QuorumTime()", "now := time.Now()"),
+			edit("internal/entities/hosting/alarm.go", "reached, _, err := h.store.Driver.Clocks.Bounds(in.ctx)", "reached, err := time.Now(), in.ctx.Err()")},
 		"token", alarms.Early},
 	"a postponed alarm that fires at the time of its hint": {
-		[]overlay.Edit{edit("internal/hosting/alarm.go", "{At: ms, Wake: saved.Wake,", "{At: saved.At, Wake: saved.Wake,")},
+		[]overlay.Edit{edit("internal/entities/hosting/alarm.go", "{At: ms, Wake: saved.Wake,", "{At: saved.At, Wake: saved.Wake,")},
 		"restart", alarms.Early},
 	"a restore that does not mark the index": {
 		[]overlay.Edit{edit("cmd/node/internal/restore/entities.go", "range kinds {", "range kinds[:0] {")},

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Flood is a request for many concurrent puts of keys that start with Prefix.

@@ -1,6 +1,6 @@
 package agent
 
-import "github.com/paxoskv/paxoskv/internal/bucket"
+import "github.com/paxoskv/paxoskv/internal/store/bucket"
 
 // Connect dials a node and redials it whenever the connection is lost.
 func (n *Node) Connect(name string, _ *struct{}) error { return n.wire.Connect(name) }

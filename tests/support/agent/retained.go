@@ -3,8 +3,8 @@ package agent
 import (
 	"errors"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Retained counts the state that a node keeps for keys and their ties. Tests use it to detect

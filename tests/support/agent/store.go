@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
-	"github.com/paxoskv/paxoskv/internal/report"
+	"github.com/paxoskv/paxoskv/internal/serve/report"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Put calls paxoskv.Put.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/node/disk/vfs"
 	"github.com/paxoskv/paxoskv/tests/support/hooks"
 )
 

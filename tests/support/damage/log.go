@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/disk"
-	"github.com/paxoskv/paxoskv/internal/disk/seglog"
-	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/node/disk"
+	"github.com/paxoskv/paxoskv/internal/node/disk/seglog"
+	"github.com/paxoskv/paxoskv/internal/node/disk/vfs"
 )
 
 // Kind is the kind of an entry.

@@ -25,9 +25,9 @@ const (
 // cleanerEdits make the cleaner run constantly: the segments are short, and little garbage makes it
 // due.
 var cleanerEdits = []overlay.Edit{
-	{"internal/disk/disk.go", "segmentBytes: 0", "segmentBytes: chaosSegmentBytes"},
-	{"internal/disk/seglog/clean.go", "min(u.live/2, ", "min(u.live/16, "},
-	{"internal/disk/chaos.go", "", fmt.Sprintf(`package disk
+	{"internal/node/disk/disk.go", "segmentBytes: 0", "segmentBytes: chaosSegmentBytes"},
+	{"internal/node/disk/seglog/clean.go", "min(u.live/2, ", "min(u.live/16, "},
+	{"internal/node/disk/chaos.go", "", fmt.Sprintf(`package disk
 
 import (
 	"os"

@@ -11,12 +11,12 @@ const memoryEnv = "CHAOS_MEMORY_BYTES"
 // memoryEdits replace the measurement of the memory that the data may use. A container could not
 // leave only a few megabytes, because the rest of the process needs far more.
 var memoryEdits = []overlay.Edit{
-	{"internal/memory/share.go", "func (s *Share) Measure(dataBytes int64) int64 {\n", `func (s *Share) Measure(dataBytes int64) int64 {
+	{"internal/node/memory/share.go", "func (s *Share) Measure(dataBytes int64) int64 {\n", `func (s *Share) Measure(dataBytes int64) int64 {
 	if chaosMemoryBytes > 0 {
 		return chaosMemoryBytes
 	}
 `},
-	{"internal/memory/chaos.go", "", fmt.Sprintf(`package memory
+	{"internal/node/memory/chaos.go", "", fmt.Sprintf(`package memory
 
 import (
 	"os"

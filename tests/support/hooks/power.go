@@ -81,7 +81,7 @@ func plainTrap(trap, a1, a2, a3, a4 uintptr) Errno {
 	return errno
 }
 `},
-	{"internal/disk/vfs/chaos.go", "", `package vfs
+	{"internal/node/disk/vfs/chaos.go", "", `package vfs
 
 import (
 	"syscall"

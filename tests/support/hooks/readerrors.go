@@ -11,7 +11,7 @@ import (
 const Unreadable = "\x01BADSEC\x01"
 
 var readErrorEdits = []overlay.Edit{
-	{"internal/disk/vfs/chaosreads.go", "", fmt.Sprintf(`package vfs
+	{"internal/node/disk/vfs/chaosreads.go", "", fmt.Sprintf(`package vfs
 
 import (
 	"bytes"

@@ -33,7 +33,7 @@ func raceReport(first, second string) string {
 
 func TestOnlyErgoInternalRacesAreFiltered(t *testing.T) {
 	const ergo = "github.com/ergo-services/ergo/node.(*core).spawn()"
-	theirs, ours := raceReport(ergo, ergo), raceReport(ergo, "github.com/paxoskv/paxoskv/internal/driver.f()")
+	theirs, ours := raceReport(ergo, ergo), raceReport(ergo, "github.com/paxoskv/paxoskv/internal/node/driver.f()")
 	require.Equal(t, "a\nb\n", WithoutRacesOfErgo("a\n"+theirs+"b\n"+theirs+"Found 2 data race(s)\n"))
 	require.Equal(t, "a\n", WithoutRacesOfErgo("a\n"))
 	require.Contains(t, WithoutRacesOfErgo(theirs+ours+"Found 2 data race(s)\n"), RaceMarker)

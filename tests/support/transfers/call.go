@@ -9,7 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/statemerge"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 )
 
 // DefaultTimeout is that of a keyed call in both runtimes.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
 // OmitDerived removes the keys of the indexes of entities, which a backup by release 0.4 or earlier

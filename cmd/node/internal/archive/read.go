@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/transform"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
-	"github.com/paxoskv/paxoskv/internal/typed"
+	"github.com/paxoskv/paxoskv/internal/base/typed"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // Archive is a validated file: one backup, or several that were concatenated.

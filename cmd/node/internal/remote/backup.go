@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // A BackupReceiver stores the pages of a backup.

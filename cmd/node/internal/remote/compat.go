@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/clocks"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/node/clocks"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 

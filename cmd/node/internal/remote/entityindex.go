@@ -5,9 +5,9 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
-	"github.com/paxoskv/paxoskv/internal/entitykey"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
 // MarkIndexStale makes a host rebuild the index of a kind from the records. A state that is already

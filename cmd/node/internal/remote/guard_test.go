@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/confirm"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 func viewOf(epoch uint64, size int, members string) status.Report {

@@ -9,7 +9,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // Nodes of releases 0.1 and 0.2 have no lock requests. With them a Lock puts the key each time it

@@ -3,8 +3,8 @@ package remote
 import (
 	"context"
 
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // Report returns the status report of the first node that replies within c.Timeout.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/status"
 )
 
 // maxNeighborWait is how long Neighbors waits for a node. A firewall may hide it from the command.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // This file has the list of nodes to try. A request works on a copy, so the list may change while

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // "paxoskv lock" reads other keys while Unlock reorders the nodes. The race detector checks the

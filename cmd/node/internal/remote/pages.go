@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // List passes the keys of the bucket to yield page by page. If a node fails, another one continues

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 

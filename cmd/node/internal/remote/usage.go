@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 var errNoCensus = errors.New("no member has counted its keys in time: raise --timeout, " +

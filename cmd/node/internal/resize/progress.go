@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // progress is the state of a resize according to the reports of the nodes.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
-	"github.com/paxoskv/paxoskv/internal/request"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // A member overestimates its latest writes until it measures its disk again, which it does each

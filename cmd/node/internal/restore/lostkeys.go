@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
-	"github.com/paxoskv/paxoskv/internal/request"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/txn"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
 	"github.com/paxoskv/paxoskv/term"
 )
 

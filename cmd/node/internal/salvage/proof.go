@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/node/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

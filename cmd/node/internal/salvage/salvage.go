@@ -14,7 +14,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/disk"
+	"github.com/paxoskv/paxoskv/internal/node/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/paxoskv/paxoskv/internal/progname"
-	"github.com/paxoskv/paxoskv/internal/status"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 // lostQuietTime is how long only lost values must remain before the scrub of a node fails. A later

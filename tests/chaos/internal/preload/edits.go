@@ -25,8 +25,8 @@ func Edits(t testing.TB) []overlay.Edit {
 func RouteEdits(t testing.TB) []overlay.Edit {
 	const routes = "	s.serveAll(s, o)\n"
 	return []overlay.Edit{
-		{File: "internal/web/chaosstored.go", New: source(t, "preload/testdata/stored.go")},
-		{File: "internal/web/web.go", Old: routes, New: routes + `s.mux.HandleFunc("GET /stored/{bucket}", s.serveStored)` + "\n"},
+		{File: "internal/serve/web/chaosstored.go", New: source(t, "preload/testdata/stored.go")},
+		{File: "internal/serve/web/web.go", Old: routes, New: routes + `s.mux.HandleFunc("GET /stored/{bucket}", s.serveStored)` + "\n"},
 	}
 }
 

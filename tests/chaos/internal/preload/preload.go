@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 	"github.com/paxoskv/paxoskv/tests/chaos/internal/throttle"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )

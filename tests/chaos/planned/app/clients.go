@@ -17,7 +17,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/sleep"
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
 	"github.com/paxoskv/paxoskv/tests/chaos/planned"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 )

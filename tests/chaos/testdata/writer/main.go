@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"os"
 
-	"github.com/paxoskv/paxoskv/internal/disk/vfs"
+	"github.com/paxoskv/paxoskv/internal/node/disk/vfs"
 )
 
 var fsys vfs.OS

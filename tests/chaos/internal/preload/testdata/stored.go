@@ -4,9 +4,9 @@ import (
 	"hash/crc32"
 	"net/http"
 
-	"github.com/paxoskv/paxoskv/internal/bucket"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
 // serveStored returns the checksum of each text key's encoded value in one bucket of this node's

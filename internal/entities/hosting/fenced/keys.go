@@ -1,0 +1,55 @@
+package fenced
+
+import (
+	"context"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+)
+
+// keys is the part of the store that records use. Tests wrap it to lose replies.
+type keys interface {
+	get(ctx context.Context, key etf.Term) (bucket.Answer, error)
+	put(ctx context.Context, key, value etf.Term) (bucket.Answer, error)
+	// swap deletes the key if value is nil.
+	swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error)
+	commit(ctx context.Context, steps []bucket.Step) error
+	// replica is Bucket.Replica.
+	replica(ctx context.Context, key etf.Term) *paxos.Entry
+}
+
+// bucketKeys uses a bucket directly, because the Go API would decode every state.
+type bucketKeys struct{ bucket *bucket.Bucket }
+
+func (k bucketKeys) get(ctx context.Context, key etf.Term) (bucket.Answer, error) {
+	return bucket.Read(ctx, k.bucket, bucket.Query{Key: key})
+}
+
+// put fails while the cluster refuses swaps, because the record could be neither saved nor
+// released.
+func (k bucketKeys) put(ctx context.Context, key, value etf.Term) (bucket.Answer, error) {
+	if err := k.bucket.Store().RequireSwaps(ctx, driver.Retry); err != nil {
+		return bucket.Answer{}, err
+	}
+	q := bucket.Query{Key: key, Value: value}
+	q.Mutable()
+	return bucket.Propose(ctx, k.bucket, q)
+}
+
+func (k bucketKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error) {
+	if value == nil {
+		return bucket.Delete(ctx, k.bucket, bucket.Query{Key: key}, rev)
+	}
+	return bucket.Swap(ctx, k.bucket, bucket.Query{Key: key, Value: value}, rev)
+}
+
+func (k bucketKeys) commit(ctx context.Context, steps []bucket.Step) error {
+	return bucket.Commit(ctx, k.bucket, steps, driver.Retry)
+}
+
+func (k bucketKeys) replica(ctx context.Context, key etf.Term) *paxos.Entry {
+	return k.bucket.Replica(ctx, key)
+}

@@ -1,0 +1,82 @@
+package fenced
+
+import (
+	"fmt"
+
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/node/tracing"
+	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
+	"github.com/paxoskv/paxoskv/internal/store/txn"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// Commit replaces the state and changes the alarm, or removes both if state is nil. With further
+// writes it is a transaction, whose failure may give the record a new rev. It is traced as a child
+// of span, which may be nil.
+func (r *Record) Commit(state term.Raw, change AlarmChange, w Writes, span *tracing.RequestSpan) error {
+	return r.change(span, func() error {
+		if w.IsEmpty() {
+			return r.write(r.contentOf(state, change), entitykey.Failure{})
+		}
+		return r.transact(r.contentOf(state, change), w)
+	})
+}
+
+// CommitUnchanged commits some writes with the saved state, alarm and version.
+func (r *Record) CommitUnchanged(w Writes, span *tracing.RequestSpan) error {
+	return r.change(span, func() error { return r.transact(r.saved, w) })
+}
+
+// transact is write as a transaction. The hint of a new alarm is one of its steps: an aborted
+// attempt gives the record a new rev, so a hint that was put earlier would look obsolete.
+func (r *Record) transact(next entitykey.Content, w Writes) error {
+	key, old := r.records.key(r.id), r.saved.Alarm
+	var steps []bucket.Step
+	if next.Alarm.IsSet() && next.Alarm.Token == 0 {
+		next.Alarm.Token = r.rev.Counter
+		hint := bucket.Query{Key: next.Alarm.Hint(r.id).Key(r.records.tenure.Kind), Value: entitykey.HintValue}
+		steps = append(steps, bucket.Step{Kind: txn.Set, Query: hint})
+	}
+	steps = append(steps, bucket.Step{Kind: txn.IfRev, Query: bucket.Query{Key: key}, Rev: r.rev})
+	steps = append(steps, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: next.Value(r.records.tenure.Owner.Term())}})
+	if err := r.commitSteps(append(steps, w.steps...)); err != nil {
+		return err
+	}
+	for _, f := range w.onCommit {
+		f()
+	}
+	if err := r.adoptRev(next); err != nil {
+		return status.Indeterminate(err)
+	}
+	r.replaceAlarmHint(old, paxos.Rev{})
+	return nil
+}
+
+// commitSteps repeats an indeterminate transaction, of which the condition on the record lets at
+// most one attempt commit. Only a success proves that one has: an abort also changes the rev, and
+// the record may have had the same value before.
+func (r *Record) commitSteps(steps []bucket.Step) error {
+	_, uncertain, err := r.records.retry(func() (bucket.Answer, error) {
+		return bucket.Answer{}, r.records.store.commit(r.span.Context(r.records.ctx), steps)
+	})
+	if err != nil && (uncertain || !isRejection(err)) {
+		return status.Indeterminate(err)
+	}
+	return err
+}
+
+// adoptRev reads the rev that a commit has given the record. It cannot be that of a successor:
+// another host writes another owner, and this host fences an instance before the next claim.
+func (r *Record) adoptRev(written entitykey.Content) error {
+	a, err := r.records.get(r.records.key(r.id))
+	if err == nil && !r.isOwn(a.Value, written) {
+		err = status.ErrChanged
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read the record after the commit: %w", err)
+	}
+	r.setSaved(a.Rev, written)
+	return nil
+}

@@ -1,0 +1,65 @@
+package hosting
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/base/sleep"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/lifecycle"
+)
+
+// runSingleton runs one instance each time this node has the lock. It returns the exit reason of an
+// instance that has exited by itself. After a failed start it backs off without the lock, so that
+// other nodes can try.
+func (h *Host) runSingleton() error {
+	var delay time.Duration
+	for {
+		t, err := h.acquire(etf.Tuple{h.self, h.self})
+		if err != nil {
+			return h.unlessDraining(err)
+		}
+		cause, reason := t.serveSingleton()
+		t.close()
+		switch cause {
+		case lifecycle.Exited, lifecycle.Crashed:
+			return errors.New(reason)
+		case lifecycle.KeyLost:
+			delay = 0
+		}
+		delay = lifecycle.NextDelay(delay, cause, 0)
+		if !sleep.Jittered(h.active, delay) {
+			return nil
+		}
+	}
+}
+
+// serveSingleton runs the one instance of a tenure, and returns why it is gone.
+func (t *tenure) serveSingleton() (cause lifecycle.Event, reason string) {
+	h := t.host
+	if !t.isAccepting() {
+		return lifecycle.KeyLost, ""
+	}
+	h.log().Info("starting singleton on this node", "token", t.owner.Token)
+	h.mu.Lock()
+	s := t.newSlot("")
+	s.step(lifecycle.Requested)
+	h.unlock()
+	select {
+	case <-s.removed:
+		return s.machine.Cause(), s.reason
+	case <-h.active.Done():
+		s.report(lifecycle.Evicted)
+		<-s.removed
+		return lifecycle.Evicted, ""
+	}
+}
+
+// lookUpSingleton returns the pid of the instance, or undefined.
+func (h *Host) lookUpSingleton() etf.Term {
+	if pids := h.instances(); len(pids) == 1 {
+		return pids[0]
+	}
+	return etf.Atom("undefined")
+}

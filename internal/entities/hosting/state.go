@@ -1,0 +1,122 @@
+package hosting
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// errEnded is the error of a save after the end of its instance.
+var errEnded = fmt.Errorf("%w: the instance has ended", status.ErrErased)
+
+const (
+	// UnmergedMessage is logged for a save that could not be merged with the stored state.
+	UnmergedMessage = "save has dropped stored fields that this code does not know"
+	// unmergedLogInterval is the minimum time between two such lines of a kind.
+	unmergedLogInterval = time.Minute
+)
+
+// loadedTypes converts the state of an instance, by the types into which it has been loaded.
+type loadedTypes struct {
+	// mu protects codec. It is held from the merge of a save to its result, because the processes
+	// below an instance may save concurrently.
+	mu    sync.Mutex
+	codec statemerge.Codec
+}
+
+// Logger returns a logger that names the entity.
+func (in *Instance) Logger() *slog.Logger { return in.host.log().With(in.slot.logID()...) }
+
+// Token returns the instance's fencing token.
+func (in *Instance) Token() uint64 { return in.token }
+
+// Load decodes the state that was saved last, if any, into the variable that v points to. An error
+// of the store kills the instance.
+func (in *Instance) Load(v any) error {
+	state, err := in.record.Load()
+	if err != nil {
+		err = fmt.Errorf("cannot load the state: %w", err)
+		in.fence(err)
+		return err
+	}
+	in.loaded.mu.Lock()
+	defer in.loaded.mu.Unlock()
+	return in.loaded.codec.Load(state, v)
+}
+
+// Save replaces the state, and changes the alarm as commit does. Any error but ErrOldHosts and
+// ErrBadAlarm kills the instance.
+func (in *Instance) Save(state any, alarm *time.Time) error {
+	raw, err := term.Encode(state)
+	in.loaded.mu.Lock()
+	defer in.loaded.mu.Unlock()
+	if err == nil {
+		err = in.mergeAndWrite(statemerge.Change{State: state, Encoded: raw}, func(merged term.Raw) error { return in.commit(merged, alarm, fenced.Writes{}) })
+	}
+	return in.afterSave(err)
+}
+
+// mergeAndWrite saves a state, and keeps what the code did not know or change. A change without a
+// stored term replaces that of the record. It is called with loaded.mu held.
+func (in *Instance) mergeAndWrite(change statemerge.Change, write func(merged term.Raw) error) (err error) {
+	if change.Stored == nil {
+		change.Stored, err = in.record.Load()
+		if err != nil {
+			return err
+		}
+		change.DropUnknown = in.record.IsOlder()
+	}
+	loss, err := in.loaded.codec.Save(change, write)
+	if loss != "" {
+		in.reportUnmerged(loss)
+	}
+	return in.noteSave(err)
+}
+
+// Erase removes the state and the alarm. An error kills the instance.
+func (in *Instance) Erase() error {
+	in.loaded.mu.Lock()
+	defer in.loaded.mu.Unlock()
+	return in.afterSave(in.noteSave(in.commit(nil, nil, fenced.Writes{})))
+}
+
+func (in *Instance) afterSave(err error) error {
+	if err == nil || errors.Is(err, ErrOldHosts) || errors.Is(err, ErrBadAlarm) {
+		return err
+	}
+	in.host.stats.FailedSaves.Add(1)
+	if previous := in.record.Failure(); previous != nil && errors.Is(err, previous) {
+		return err
+	}
+	err = fmt.Errorf("cannot save the state: %w", err)
+	switch {
+	case in.slot.tenure.isOver(): // the loss is logged once for all instances
+	case fenced.IsFull(err):
+		in.isFailureLogged.Store(true)
+		in.slot.logRefusal(err.Error())
+	default:
+		in.logFailure("save failed, so the instance is killed", "err", err)
+	}
+	in.fence(err)
+	return err
+}
+
+// fence kills an instance whose memory may differ from the store.
+func (in *Instance) fence(cause error) {
+	in.record.Fence(cause)
+	in.kill()
+}
+
+func (in *Instance) reportUnmerged(cause string) {
+	in.host.stats.UnmergedSaves.Add(1)
+	if in.host.mayLog(UnmergedMessage, unmergedLogInterval) {
+		in.Logger().Warn(UnmergedMessage, "cause", cause, "hint", "add the fields to the state's type; raise Version with a new field that must not be lost")
+	}
+}

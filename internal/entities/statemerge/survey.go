@@ -1,0 +1,101 @@
+package statemerge
+
+import (
+	"cmp"
+
+	"github.com/ergo-services/ergo/etf"
+
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
+	"github.com/paxoskv/paxoskv/term"
+)
+
+// survey records the forms of a stored term, which new values follow. It reports whether the term
+// has unknown fields that a save should keep.
+func (m *merger) survey(p *position, stored any) (hasUnknown bool) {
+	visit := func(below *position, part any) { hasUnknown = m.survey(below, part) || hasUnknown }
+	pairs, _ := stored.(term.Map)
+	switch p.class {
+	case text:
+		p.forms.add(stored)
+		if !p.isBytes() {
+			m.strings.add(stored)
+		}
+	case pointer:
+		if !isEmptyList(stored) && atomName(stored) != "nil" {
+			visit(p.element(), stored)
+		}
+	case sequence:
+		p.forms.add(stored)
+		for _, element := range elementsOf(stored) {
+			visit(p.element(), element)
+		}
+	case mapping:
+		for _, pair := range pairs {
+			visit(p.key(), pair.Key)
+			visit(p.element(), pair.Value)
+		}
+	case structure:
+		return m.surveyStruct(p, pairs)
+	}
+	return hasUnknown
+}
+
+func (m *merger) surveyStruct(p *position, stored term.Map) (hasUnknown bool) {
+	fields, unknown := p.split(stored)
+	for i, pair := range fields {
+		if pair.Key != nil {
+			p.forms.add(pair.Key)
+			p.hasAtomKeys = p.hasAtomKeys || atomName(pair.Key) != ""
+			hasUnknown = m.survey(p.field(i), pair.Value) || hasUnknown
+		}
+	}
+	for _, pair := range stored {
+		m.strings.binary = m.strings.binary || atomName(pair.Key) == structKey
+	}
+	for _, pair := range unknown {
+		hasUnknown = hasUnknown || m.keeps(p, pair.Key)
+	}
+	if hasUnknown {
+		m.addSource(p, stored)
+	}
+	return hasUnknown
+}
+
+// keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has
+// loaded the field into another variable knows it, and drops it on purpose.
+func (m *merger) keeps(p *position, key any) bool {
+	return atomName(key) == structKey || !m.dropUnknown && len(p.othersAt(termfmt.FieldName(key))) == 0
+}
+
+// add records the form of a stored term. [] has none, because it is also the term of nil.
+func (f *forms) add(stored any) {
+	switch stored.(type) {
+	case string, etf.List:
+		f.list = f.list || !isEmptyList(stored)
+	case []byte:
+		f.binary = true
+	case etf.Tuple:
+		f.tuple = true
+	}
+}
+
+// formsFor returns the forms that a new value follows: that of the term which it replaces, or else
+// those at its position, or else those of all strings.
+func (m *merger) formsFor(p *position, replaced any) (f forms) {
+	f.add(replaced)
+	return cmp.Or(f, p.forms, m.strings)
+}
+
+func isEmptyList(t any) bool {
+	list, isList := t.(etf.List)
+	return isList && len(list) == 0
+}
+
+// elementsOf returns the elements of a decoded tuple, or of a list that is no string.
+func elementsOf(t any) []etf.Term {
+	if tuple, isTuple := t.(etf.Tuple); isTuple {
+		return tuple
+	}
+	list, _ := t.(etf.List)
+	return list
+}
