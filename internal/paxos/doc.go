@@ -4,9 +4,14 @@
 // one Paxos instance, lists the members that vote.
 //
 // The subpackages acceptor, proposer and membership implement the roles, and machine combines them
-// into one node. All are deterministic state machines without I/O: they take messages and
-// observations as inputs, and append messages, results, writes and timers to an Output. The model
-// checker, the simulator and the golden scenarios in tests/ rely on that determinism.
+// into one node. transfer copies records between nodes, and capacity accounts for their size.
+// observer adds what follows the entries: watches (watch), the confirmations of holders (confirm)
+// and the turns of lock waiters (lockqueue).
+//
+// All are deterministic state machines without I/O: they take messages and observations as inputs,
+// and append messages, results, writes and timers to an Output. The model checker, the simulator
+// and the golden scenarios in tests/ rely on that determinism. A decision of the protocol belongs
+// here. These packages import only base/containers.
 //
 // docs/internals/protocol.md defines the terms and states the rules. A quorum of N seats is N/2 +
 // 1. Votes are counted by member ID, so a duplicated reply counts once.

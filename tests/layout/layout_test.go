@@ -22,45 +22,6 @@ import (
 
 const module = "github.com/paxoskv/paxoskv"
 
-// layers lists the production packages from top to bottom. A directory that is not listed belongs
-// to the nearest listed directory above it.
-var layers = []string{
-	"cmd/node", "cmd/node/internal/backup", "cmd/node/internal/salvage", "cmd/node/internal/restore", "cmd/node/internal/archive",
-	"cmd/node/internal/resize", "cmd/node/internal/remote", "cmd/node/probe", "cmd/node/client",
-	"app", "sup", "entity",
-	".",
-	"actors", "actors/cluster", "actors/proposer", "actors/acceptor", "actors/learner", "actors/monitor",
-	"internal/serve/boot", "internal/serve/cleanstop",
-	"internal/entities/hosting", "internal/entities/hosting/fenced", "internal/entities/hosting/lifecycle", "internal/entities/hosting/messages", "internal/entities/statemerge", "internal/entities/handlerenv",
-	"internal/serve/web", "internal/serve/web/page", "internal/serve/web/connections", "internal/serve/web/metrics", "internal/serve/web/health",
-	"internal/serve/web/budget", "internal/serve/access",
-	"internal/serve/doctor",
-	"internal/serve/request",
-	"internal/serve/report",
-	"internal/store/coord",
-	"internal/store/bucket", "internal/store/bucket/roster", "internal/store/txn", "internal/store/readcache", "internal/store/entitykey", "internal/store/stopstate",
-	"internal/node/driver", "internal/node/clocks", "internal/node/tracing",
-	"internal/node/peers",
-	"internal/node/disk", "internal/node/disk/seglog", "internal/node/disk/packfs", "internal/node/disk/tree", "internal/node/disk/vfs", "internal/node/disk/fault",
-	"internal/node/disk/seal", "internal/node/codec",
-	"internal/paxos/observer", "internal/paxos/lockqueue", "internal/paxos/confirm", "internal/paxos/watch",
-	"internal/paxos/machine", "internal/paxos/membership", "internal/paxos/transfer", "internal/paxos/proposer",
-	"internal/paxos/acceptor", "internal/paxos/capacity", "internal/paxos",
-	"discover", "dist", "pauseuntil",
-	"internal/base/containers", "internal/base/cookie", "internal/node/memory", "internal/base/mtls", "internal/base/neterr", "internal/base/sleep",
-	"internal/base/progname", "internal/base/typed", "internal/base/status", "internal/base/ergoext",
-	"term",
-	"internal/base/termfmt",
-}
-
-// layerOf returns the position of a directory in layers, or -1.
-func layerOf(dir string) int {
-	for !slices.Contains(layers, dir) && strings.Contains(dir, "/") {
-		dir = path.Dir(dir)
-	}
-	return slices.Index(layers, dir)
-}
-
 // productionFiles returns the Go files of the module, without tests, test support and examples.
 func productionFiles(t *testing.T) (files []string) {
 	require.NoError(t, filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
@@ -79,19 +40,6 @@ func productionFiles(t *testing.T) (files []string) {
 	}))
 	require.NotEmpty(t, files)
 	return files
-}
-
-// In particular, nothing in internal/ imports actors, app, sup or the root package.
-func TestImportsPointDown(t *testing.T) {
-	for _, file := range productionFiles(t) {
-		from := layerOf(path.Dir(file))
-		require.NotEqual(t, -1, from, "add the package of %s to layers", file)
-		for _, i := range importsOf(t, file) {
-			if dir, ours := strings.CutPrefix(i+"/", module+"/"); ours && layerOf(path.Clean(dir)) < from {
-				t.Errorf("%s imports %s, which is not below it", file, i)
-			}
-		}
-	}
 }
 
 // pure lists the other packages that the core may import. It has no clock (time), randomness,

@@ -67,10 +67,10 @@ type Release struct {
 // Current returns the source of the working tree. Its program is cluster.Program.
 func Current() Release { return Release{Source: repo.Path(".")} }
 
-// Read returns a file of the source.
+// Read returns a file of the source. The path is that in the working tree.
 func (r Release) Read(t testing.TB, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(r.Source, path))
+	text, err := os.ReadFile(filepath.Join(r.Source, r.inOwnLayout(path)))
 	require.NoError(t, err)
 	return string(text)
 }
@@ -138,6 +138,7 @@ func (r Release) BuildEdited(t *testing.T, pkg string, edits []overlay.Edit) str
 // files.
 func (r Release) compile(t *testing.T, args []string, added []overlay.Edit) string {
 	t.Helper()
+	added = r.editsInOwnLayout(added)
 	dir, err := cache.Dir(cache.Key("released-program", fmt.Sprint(args), fmt.Sprint(added)), func(dir string) error {
 		list, err := overlay.Write(dir, r.Source, added)
 		if err != nil {
