@@ -194,7 +194,9 @@ func (k *keyState) observe(o *operation) string {
 	case o.rev == k.last && k.live:
 		return ""
 	case o.rev == k.last && k.released && o.kind == putOp:
-		return "" // docs/internals/timing.md: to a put, a released key may look held for a round trip longer
+		// To a put, the key may look held for a round trip longer: see "Delays of an
+		// erasure" in docs/internals/protocol.md.
+		return ""
 	case o.rev.Compare(k.last) <= 0:
 		return erasedEntry
 	case put != o && put.outcome != unknown:

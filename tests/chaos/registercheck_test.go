@@ -207,7 +207,9 @@ func (r *register) effects() (ops []linear.Op) {
 		case o.outcome == unknown, o.outcome == refused:
 			continue
 		case o.kind == putOp:
-			continue // docs/internals/timing.md: to a put, an erased key may look held for a round trip longer
+			// To a put, the key may look held for a round trip longer: see "Delays of an
+			// erasure" in docs/internals/protocol.md.
+			continue
 		}
 		ops = append(ops, op)
 	}

@@ -5,7 +5,7 @@ func ofRecords(test string) check {
 	return check{pkg: "../internal/entities/hosting/fenced", test: "^" + test + "$"}
 }
 
-// exactlyOnce are mutants of the rules under "Protocol" in docs/internals/entity-messages.md.
+// exactlyOnce are mutants of the rules under "Rules" in docs/internals/entities.md.
 var exactlyOnce = []fault{
 	{"a commit without a condition on the record",
 		one("internal/entities/hosting/fenced/transaction.go", "	steps = append(steps, bucket.Step{Kind: txn.IfRev, Query: bucket.Query{Key: key}, Rev: r.rev})\n", ""),

@@ -1,5 +1,5 @@
 %% @private A durable message in the store: its value, the conditions for its delivery, and its
-%% backoff. See docs/internals/entity-messages.md.
+%% backoff. See "Keyed calls and messages" in docs/internals/entities.md.
 -module(paxos_kv_entity_message).
 
 -export([new/4,

@@ -137,7 +137,7 @@ admit_new(#receipt{until = Until, table = Table}) ->
     end.
 
 %% @doc Whether a reply without a save gets a receipt. A caller of release 0.6 takes every reply as
-%% definite, so it needs one even for a refusal: see docs/internals/entity-messages.md.
+%% definite, so it needs one even for a refusal: see "Refusals" in docs/internals/entities.md.
 -spec keeps(Reply :: term(), receipt()) -> boolean().
 keeps(Reply, #receipt{refusals = AcceptsRefusals}) ->
     not (AcceptsRefusals andalso Reply =:= {error, unknown_request}).

@@ -1,5 +1,5 @@
 // Package messages delivers the durable messages of a kind, by the rules of
-// docs/internals/entity-messages.md. A Store decides whether a message may run, and a Feeder passes
+// docs/internals/entities.md. A Store decides whether a message may run, and a Feeder passes
 // those that polls and notifications have found to their entities.
 package messages
 
