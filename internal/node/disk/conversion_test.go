@@ -114,12 +114,16 @@ func TestConversionKeepsEachHistory(t *testing.T) {
 	}
 }
 
-// Released nodes wrote these directories, and most were killed with commits in their journals.
+// Released nodes wrote these directories, and most were killed with commits in their journals. Each
+// format before the current one must have some.
 func TestConversionKeepsEachFormat(t *testing.T) {
-	for format := 1; format <= 6; format++ {
+	const current = format
+	for format := 1; format < current; format++ {
 		archive, err := os.ReadFile(fmt.Sprintf("testdata/format%d.tar.gz", format))
 		require.NoError(t, err)
-		for name, files := range treetest.Unpack(t, archive) {
+		directories := treetest.Unpack(t, archive)
+		require.NotEmpty(t, directories, "format %d", format)
+		for name, files := range directories {
 			dir := writeOld(t, files)
 			want, old, err := readOld(t, vfs.OS{}, dir)
 			require.NoError(t, err)
