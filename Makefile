@@ -22,10 +22,13 @@ FUZZTIME ?= 60s
 VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
+# The rotating parts that a run omits. Only .ci/run sets it.
+PAXOSKV_OMIT ?=
+
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
 
-.PHONY: help test test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts full soak planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage bench-scrub capacity bench-quick bench-erlang bench-parts million messages idle memory ci
+.PHONY: help test test-rest test-packed test-build stress check check-timed check-busy check-waiting check-rest searches mutants-sample race race-build race-quick race-entities race-sim lint dialyzer nested ergosuite adapters adapters-update release api released vuln mutants sim chaos chaosfaults chaosstarts full soak planned plannedfaults explore fuzz bench bench-entities bench-typed bench-http bench-storage bench-scrub capacity bench-quick bench-erlang bench-parts million messages idle memory ci ci-full
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 17
@@ -39,6 +42,12 @@ QUICK = . ./entity ./internal/node/disk ./internal/node/disk/seglog ./internal/p
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/internals/testing.md.'
+
+# Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
+# not import it.
+ALL_QUICK = $(shell for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done)
+test-rest: # test, without what check-rest runs
+	$(MAKE) test QUICK='$(ALL_QUICK)'
 
 test-packed: ## the quick tests of internal/store/bucket, with every mutable record packed at once
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -vet=off -ldflags=-w -parallel 8 -timeout 10m ./internal/store/bucket -packed
@@ -62,7 +71,7 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 # Their results do not depend on how long they take.
 SEARCHES = ./tests/sim ./tests/explore ./internal/node/disk/seglog ./tests/entitymodel ./internal/node/disk/tree ./internal/paxos/acceptor
 searches: ## the tests that only compute: the simulator, the model checkers and the storage
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(SEARCHES)
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(filter-out $(PAXOSKV_OMIT:%=./%),$(SEARCHES))
 
 # The tests that run in real time. EXCEPT lists directories to leave out, and SKIP matches tests.
 check-timed: check-waiting check-busy
@@ -81,11 +90,8 @@ check-waiting:
 	@test -n '$(firstword $(WAITING))' || { echo 'go list found no packages'; exit 1; }
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
 
-# Only tests/support/parts leaves tests out, so "make test" runs all tests of a package that does
-# not import it.
 check-rest: # check-timed, without what the steps vet, test and chaos-short of CI run
-	$(MAKE) check-timed SKIP='$(SKIP)|^TestPersistentClusterIsCorrectUnderFaults' \
-		EXCEPT="./tests/layout $$(for p in $(call directories,$(QUICK)); do $(GO) list -test -deps $$p | grep -q '/tests/support/parts\b' || echo $$p; done | xargs)"
+	$(MAKE) check-timed SKIP='$(SKIP)|^TestPersistentClusterIsCorrectUnderFaults' EXCEPT='./tests/layout $(ALL_QUICK)'
 
 # The packages whose goroutines share memory.
 SHARING = ./cmd/node ./internal/store/bucket ./internal/node/disk ./internal/node/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/node/driver ./internal/serve/cleanstop ./internal/store/txn ./internal/store/coord ./internal/node/clocks ./internal/node/peers ./internal/serve/report . ./app ./sup ./entity ./pauseuntil \
@@ -117,7 +123,7 @@ dialyzer: ## dialyzer on the Erlang and Elixir clients; installs what is missing
 	./.ci/dialyzer
 
 nested: ## the tests of the adapters, of bench/peers and in the browser, which are modules of their own
-	./.ci/nested $(GOTEST) -count=1 ./...
+	./.ci/nested --except '$(PAXOSKV_OMIT)' $(GOTEST) -count=1 ./...
 
 adapters: ## whether the adapters build with the version of the store that "go get" fetches
 	./.ci/adapters check
@@ -224,3 +230,6 @@ memory: ## the memory of three nodes after each of 20 equal periods of work
 
 ci: ## what CI runs, or only STEPS; .ci/run --list names them
 	./.ci/run $(STEPS)
+
+ci-full: ## the same with every part that CI runs in rotation
+	CI_FULL=true ./.ci/run $(STEPS)

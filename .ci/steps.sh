@@ -62,6 +62,7 @@ summarize() {
 	local step status=0
 	printf '\n== summary after %d s\n' $SECONDS
 	for step; do result_of "$step"; done
+	[ -z "${PAXOSKV_OMIT:-}" ] || echo "omitted by the rotation: $PAXOSKV_OMIT; make ci-full runs them"
 	for step; do
 		! has_passed "$step" || continue
 		status=1

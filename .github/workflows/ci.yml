@@ -5,6 +5,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      full: # with every part that otherwise runs in rotation
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -20,3 +24,4 @@ jobs:
     with:
       step: ${{ matrix.step }}
       minutes: 60
+      full: ${{ inputs.full || false }}

@@ -9,6 +9,11 @@ permissions:
   contents: read
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+    with:
+      full: true
+
   search:
     strategy:
       fail-fast: false

@@ -12,6 +12,9 @@ on:
       seed: # derived from the commit if empty
         type: string
         default: ""
+      full: # with every part that otherwise runs in rotation
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -45,6 +48,8 @@ jobs:
           FIRST: ${{ inputs.step == 'check' && 'build' || '' }} # jobs share no build cache
           STEP: ${{ inputs.step }}
           SEED: ${{ inputs.seed }}
+          CI_FULL: ${{ inputs.full }}
+          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - name: Keep the inputs that fuzzing found
         if: failure() && inputs.step == 'fuzz'
         uses: actions/upload-artifact@v4

@@ -24,5 +24,5 @@
 //   - markdown: reads the tables and code blocks of the manual
 //   - reachable: a command that lists the internal types in the public API, for .ci/api
 //   - ports, certs, zone: reserved ports, TLS certificates, a DNS server
-//   - parts: selects slow tests, tests that need more than Go, and samples of the long searches
+//   - parts: selects slow tests, tests that need more than Go, and CI's samples and rotating parts
 package support

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // event is a line of go test -json: see "go doc test2json" and "go help buildjson".
@@ -28,8 +30,8 @@ type packageRun struct {
 	suspects map[string]bool
 }
 
-// collect reads the events of go test. It prints the result of each package and the output of the
-// failures, or with verbose all output.
+// collect reads the events of go test. It prints the result of each package, the tests that the
+// rotation has skipped and the output of the failures, or with verbose all output.
 func collect(events io.Reader, console io.Writer, verbose bool) (failures []failure, err error) {
 	running, buildOutput := make(map[string]*packageRun), make(map[string]string)
 	for lines := bufio.NewReader(events); ; {
@@ -60,7 +62,7 @@ func collect(events io.Reader, console io.Writer, verbose bool) (failures []fail
 		}
 		delete(running, e.Package)
 		if !verbose {
-			fmt.Fprint(console, p.result(e.Action == "pass"))
+			fmt.Fprint(console, p.result(e.Action == "pass"), p.omissions())
 		}
 		if e.FailedBuild != "" {
 			failures = append(failures, failure{pkg: e.Package, output: buildOutput[e.FailedBuild]})
@@ -89,6 +91,18 @@ func (p *packageRun) result(passed bool) string {
 		return p.events[len(p.events)-1].Output
 	}
 	return p.outputOf(func(string) bool { return true })
+}
+
+// omissions returns a line for each test or subtest that the rotation has skipped.
+func (p *packageRun) omissions() string {
+	var lines []string
+	for _, e := range p.events {
+		if _, part, found := strings.Cut(e.Output, parts.OmittedPrefix); found {
+			lines = append(lines, fmt.Sprintf("    %s %s%s", e.Test, parts.OmittedPrefix, part))
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
 }
 
 func (p *packageRun) failures(pkg string) (failures []failure) {

@@ -8,6 +8,8 @@ import (
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 const sample = `package sample
@@ -28,6 +30,11 @@ func TestMain(m *testing.M) {
 }
 
 func TestPasses(t *testing.T) { t.Log("noise") }
+
+func TestSkips(t *testing.T) {
+	t.Run("slow", func(t *testing.T) { t.Skip("noise") })
+	t.Run("old", func(t *testing.T) { t.Skip("` + parts.OmittedPrefix + `old-releases") })
+}
 
 func TestFails(t *testing.T) {
 	t.Parallel()
@@ -68,6 +75,13 @@ func TestPassedPackageIsOneLine(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, entries)
 	require.Regexp(t, `^ok\s+sample.*\n$`, console)
+}
+
+func TestOmittedTestsAreListed(t *testing.T) {
+	console, entries, err := runSample(t, ".", "-run", "Skips")
+	require.NoError(t, err)
+	require.Empty(t, entries)
+	require.Regexp(t, `^ok\s+sample.*\n +TestSkips/old skipped: .* omits old-releases\n$`, console)
 }
 
 func TestEachFailureHasItsOutputAndCommand(t *testing.T) {
