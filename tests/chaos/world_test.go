@@ -148,9 +148,9 @@ func newWorld(t *testing.T, o *options) *world {
 			w.addDisk(h)
 		}
 		if i < o.releasedNodes {
-			h.program = release.Build(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
+			h.program = release.BuildInEveryRun(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
 		} else if o.upgrade {
-			h.program = release.Build(t, release.V06).BuildEdited(t, "tests/chaos/cmd/agent", preload.RouteEdits(t))
+			h.program = release.BuildInEveryRun(t, release.V06).BuildEdited(t, "tests/chaos/cmd/agent", preload.RouteEdits(t))
 		}
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)

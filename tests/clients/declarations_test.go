@@ -20,6 +20,7 @@ import (
 func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	parts.Need(t, parts.History)
+	parts.ClientBuilds.SkipIfOmitted(t)
 	t.Parallel()
 	o := beam.All()[0] // the other has neither git nor rebar3
 	tree := o.Dir(t, "../../clients")

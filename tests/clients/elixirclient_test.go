@@ -15,7 +15,7 @@ func TestElixirClientSuitePasses(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
 	for _, o := range beam.All() {
-		t.Run("OTP"+o.Release, func(t *testing.T) { runElixirSuite(t, o) })
+		o.Run(t, runElixirSuite)
 	}
 }
 

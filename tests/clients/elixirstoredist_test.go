@@ -41,6 +41,7 @@ const tlsDistConf = `[{server, [{certfile, "cert.pem"}, {keyfile, "key.pem"}]},
 func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	parts.Long(t)
+	parts.ElixirStore.SkipIfOmitted(t)
 	t.Parallel()
 	const (
 		works = "{:ok, :stored}"

@@ -9,12 +9,14 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // The packages of both clients are complete: built only from their own files, they pass
 // the tests that need no cluster, and rebar3 builds the Erlang one as well.
 func TestBuildClientsFromTheirPackages(t *testing.T) {
 	beam.Need(t, beam.Elixir)
+	parts.ClientBuilds.SkipIfOmitted(t)
 	t.Parallel()
 	o := beam.All()[0] // the other has no rebar3
 	dir := o.Dir(t, "../../clients", "../testdata/package.exs")

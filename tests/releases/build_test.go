@@ -19,19 +19,19 @@ func TestBuildNode(t *testing.T) {
 
 func TestBuildReleasedNodes(t *testing.T) {
 	for _, v := range release.All {
-		require.FileExists(t, release.Build(t, v).Program)
+		require.FileExists(t, release.BuildInEveryRun(t, v).Program)
 	}
 }
 
 func TestBuildReleasedSupervisors(t *testing.T) {
-	for _, v := range supervisorReleases {
+	for _, v := range release.Included(supervisorReleases) {
 		require.FileExists(t, buildSupervisor(t, release.Build(t, v)))
 	}
 }
 
 func TestBuildReleasedClients(t *testing.T) {
 	beam.Need(t, beam.Elixir)
-	for _, v := range release.All {
+	for _, v := range release.Included(release.All) {
 		libs := beam.All()[0].Output(t, clientLibs(release.Build(t, v)))
 		require.FileExists(t, libs+"/paxos_kv/ebin/paxos_kv.beam")
 		require.FileExists(t, libs+"/paxos_kv_client/ebin/Elixir.PaxosKV.Client.beam")

@@ -17,8 +17,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
+// A current node opens the data directory of each release, which the release then refuses.
 func TestReleasesRefuseConvertedDirectory(t *testing.T) {
-	release.Each(t, func(t *testing.T, r release.Release) {
+	release.EachInEveryRun(t, func(t *testing.T, r release.Release) {
 		c := cluster.New(t, cluster.Setup{Size: 1, Disk: t.TempDir()})
 		old := c.StartProgram(r.Program, 1)
 		old.Expect("put k v", "{ok,v}")

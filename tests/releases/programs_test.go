@@ -20,7 +20,7 @@ const programsPackage = "tests/releases/testdata/programs"
 var programReleases = release.Since(release.V05)
 
 func TestBuildPrograms(t *testing.T) {
-	for _, v := range programReleases {
+	for _, v := range release.Included(programReleases) {
 		require.FileExists(t, release.Build(t, v).BuildPackage(t, programsPackage))
 	}
 	require.FileExists(t, release.Current().BuildPackage(t, programsPackage))

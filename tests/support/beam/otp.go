@@ -49,9 +49,12 @@ type OTP struct {
 	prefix string
 }
 
+// middleRelease is that of the installation in the chroot.
+const middleRelease = "27"
+
 // All returns the installations that the tests run on: OTP 25, OTP 27, and the rest of Ends.
 func All() []OTP {
-	return slices.Insert(Ends(), 1, OTP{Release: "27", root: directory(trixieEnv, "paxoskv-trixie")})
+	return slices.Insert(Ends(), 1, OTP{Release: middleRelease, root: directory(trixieEnv, "paxoskv-trixie")})
 }
 
 // Ends returns the oldest and the newest installation, and those that PAXOSKV_OTP adds.
@@ -88,14 +91,22 @@ func Each(t *testing.T, f func(t *testing.T, o OTP)) {
 	}
 }
 
+// Run runs one of the subtests for All. It skips that for OTP 27 if this run of CI omits it.
+func (o OTP) Run(t *testing.T, f func(t *testing.T, o OTP)) {
+	t.Run("OTP"+o.Release, func(t *testing.T) {
+		if o.Release == middleRelease {
+			parts.MiddleOTP.SkipIfOmitted(t)
+		}
+		f(t, o)
+	})
+}
+
 // AllAtOnce runs a test with all installations concurrently, as one of the tests that -parallel
 // allows. It is for a test that mostly waits, which must not call Parallel.
 func AllAtOnce(t *testing.T, f func(t *testing.T, o OTP)) {
 	var running sync.WaitGroup
 	for _, o := range All() {
-		running.Go(func() {
-			t.Run("OTP"+o.Release, func(t *testing.T) { f(t, o) })
-		})
+		running.Go(func() { o.Run(t, f) })
 	}
 	running.Wait()
 }

@@ -75,8 +75,16 @@ func (r Release) Read(t testing.TB, path string) string {
 	return string(text)
 }
 
-// Build returns a release, and builds it unless the cache has it.
+// Build returns a release, and builds it unless the cache has it. It skips the test if this run of
+// CI omits the release.
 func Build(t *testing.T, v Version) Release {
+	t.Helper()
+	skipIfOmitted(t, v)
+	return BuildInEveryRun(t, v)
+}
+
+// BuildInEveryRun is Build for a test that no run of CI may omit.
+func BuildInEveryRun(t *testing.T, v Version) Release {
 	t.Helper()
 	parts.Need(t, parts.History)
 	parts.Long(t)
@@ -155,38 +163,6 @@ func run(command ...string) error {
 		return fmt.Errorf("%s: %w: %s", strings.Join(command, " "), err, out)
 	}
 	return nil
-}
-
-// Each runs a parallel subtest for each release.
-func Each(t *testing.T, test func(t *testing.T, r Release)) {
-	t.Helper()
-	EachOf(t, All, test)
-}
-
-// EachWithoutSwaps runs a parallel subtest for each release that cannot store changed values.
-func EachWithoutSwaps(t *testing.T, test func(t *testing.T, r Release)) {
-	t.Helper()
-	EachOf(t, slices.DeleteFunc(slices.Clone(All), Version.HasSwaps), test)
-}
-
-// EachSince02 runs a parallel subtest for each release that has locks, names and singletons in its
-// clients.
-func EachSince02(t *testing.T, test func(t *testing.T, r Release)) {
-	t.Helper()
-	EachOf(t, Since(V02), test)
-}
-
-// EachOf runs a parallel subtest for each of the given releases.
-func EachOf(t *testing.T, versions []Version, test func(t *testing.T, r Release)) {
-	t.Helper()
-	parts.Need(t, parts.History)
-	t.Parallel()
-	for _, v := range versions {
-		t.Run(string(v), func(t *testing.T) {
-			t.Parallel()
-			test(t, Build(t, v))
-		})
-	}
 }
 
 // StartNode starts a store of one node of a release, and registers it with EPMD.
