@@ -15,7 +15,6 @@ import (
 var elixirPages = []string{
 	"../../clients/elixir/README.md",
 	"../../docs/guides/elixir-entities.md",
-	"../../docs/guides/elixir-testing.md",
 	"../../docs/guides/elixir-releases.md",
 	"../../docs/reference/telemetry.md",
 }

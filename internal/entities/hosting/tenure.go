@@ -18,7 +18,7 @@ import (
 const (
 	// lossTimeout is how long an instance has to exit once the host key may be lost. A partitioned
 	// node detects the loss 0.7 s before another node may take over: see
-	// docs/reference/failure-timing.md.
+	// docs/reference/timeouts.md#failure-timing.
 	lossTimeout = 500 * time.Millisecond
 	// maxConcurrent limits a host's claims and releases, its moves, and each task on the index. The
 	// store's queues thus stay short, so its liveness checks are not delayed.

@@ -3,8 +3,8 @@
 %%
 %% A loss notice does not arrive if this node is partitioned. So the reply to a ping acts as a lease
 %% for 0.3 of the silence timeout, counted from when the ping was sent. The members wait longer
-%% before they erase a key: see docs/reference/failure-timing.md. The holders themselves have no
-%% timer, and no remote monitor, which could block them: see paxos_kv_call.
+%% before they erase a key: see docs/reference/timeouts.md#failure-timing. The holders themselves
+%% have no timer, and no remote monitor, which could block them: see paxos_kv_call.
 -module(paxos_kv_lease).
 
 -behaviour(gen_server).

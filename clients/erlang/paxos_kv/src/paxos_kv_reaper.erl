@@ -28,7 +28,8 @@
 -type signal() :: {exit, Reason :: term()} | terminate | none.
 
 %% How long a tree has to exit after its key may be lost, in milliseconds. A partitioned node
-%% detects the loss 0.7 s before another node may take over: see docs/reference/failure-timing.md.
+%% detects the loss 0.7 s before another node may take over: see
+%% docs/reference/timeouts.md#failure-timing.
 -define(LOSS_TIMEOUT, 500).
 %% How long the rest of a tree has to exit after its root, in milliseconds. It is the default
 %% shutdown time of a supervisor's worker.
