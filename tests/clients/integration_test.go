@@ -13,8 +13,9 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 )
 
-// The guides for existing software work as written, between the oldest and the newest Elixir.
-// They share one cluster and two VMs, because starting those takes most of the time.
+// The guides for existing software work as written, and so do the process groups, the semaphore and
+// the RabbitMQ backend in examples, between the oldest and the newest Elixir. They share one
+// cluster and two VMs, because starting those takes most of the time.
 func TestIntegrationRecipes(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	t.Parallel()
@@ -39,25 +40,24 @@ func TestIntegrationRecipes(t *testing.T) {
 	checkRecipesWithoutQuorum(t, b, nodes)
 }
 
-// integrationPage has the code blocks of those guides.
+// examplesDir is the directory of the programs that the manual links to.
+const examplesDir = "../../examples/"
+
+// integrationPage has the code blocks of those guides, and of the READMEs of those examples.
 type integrationPage struct {
-	// modules are the Elixir modules.
-	modules string
+	// registry is the adapter for Commanded.
+	registry string
 	// functions binds a variable to a function for each of the other Elixir blocks.
 	functions string
-	// backend and config are the module and the configuration file for RabbitMQ.
-	backend, config string
 }
 
 var lastBinding = regexp.MustCompile(`(?s).*(?:^|\n)(\w+) =\s`)
 
 func readIntegrationPage(t *testing.T) (page integrationPage) {
 	const dir = "../../docs/guides/"
-	g := readGuide(t, dir+"via-registry.md", dir+"singleton-supervisor.md", dir+"process-groups.md",
-		dir+"semaphore.md", dir+"rabbitmq.md")
-	for _, module := range []string{"Registry", "Group", "Semaphore"} {
-		page.modules += g.take("defmodule MyApp." + module)
-	}
+	g := readGuide(t, dir+"via-registry.md", dir+"singleton-supervisor.md",
+		examplesDir+"process-groups/README.md", examplesDir+"semaphore/README.md", examplesDir+"rabbitmq/README.md")
+	page.registry = g.take("defmodule MyApp.Registry")
 	for name, text := range map[string]string{
 		"start_cart":      "Agent.start_link",
 		"plain_children":  "child: {Scheduler",
@@ -72,31 +72,29 @@ func readIntegrationPage(t *testing.T) (page integrationPage) {
 		}
 		page.functions += fmt.Sprintf("%s = fn ->\n%send\n", name, code)
 	}
-	page.backend, page.config = g.take("-module("), g.take("cluster_formation")
 	g.end()
 	return page
 }
 
-// startIntegrated starts an Elixir node with the client, and compiles the page's modules, which
-// must cause no warning.
+// startIntegrated starts an Elixir node with the client, and compiles the page's module and the
+// examples, which must cause no warning.
 func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage,
 	network beam.Network, nodes []*cluster.Node,
 ) *beam.Node {
-	dir := o.Dir(t)
-	o.Write(t, dir+"/page.ex", page.modules)
-	o.Write(t, dir+"/rabbit_paxos_kv.erl", page.backend)
-	o.Write(t, dir+"/advanced.config", page.config)
+	dir := o.Dir(t, examplesDir+"process-groups/group.ex", examplesDir+"semaphore/semaphore.ex",
+		examplesDir+"rabbitmq/rabbit_paxos_kv.erl", examplesDir+"rabbitmq/advanced.config")
+	o.Write(t, dir+"/registry.ex", page.registry)
 	e := beam.StartElixir(t, o, name+"@127.0.0.1", network)
 	e.Eval(`Enum.each(Path.wildcard(%q), &Code.prepend_path/1); File.cd!(%q)
 		:logger.set_primary_config(:level, :none)
-		{:ok, _, warnings} = Kernel.ParallelCompiler.require(["page.ex"], return_diagnostics: true)
+		{:ok, _, warnings} = Kernel.ParallelCompiler.require(Path.wildcard("*.ex"), return_diagnostics: true)
 		true = warnings in [[], %%{compile_warnings: [], runtime_warnings: []}]
 
 		{:ok, [config]} = :file.consult("advanced.config")
 		backend = config[:rabbit][:cluster_formation][:peer_discovery_backend]
 		[_ | _] = config[:paxos_kv][:nodes]
-		{:ok, ^backend, code, []} = :compile.file(~c"rabbit_paxos_kv.erl", [:binary, :return])
-		{:module, _} = :code.load_binary(backend, ~c"page", code)
+		{:ok, ^backend, code, []} = :compile.file(~c"rabbit_paxos_kv.erl", [:binary, :return, :warn_missing_spec])
+		{:module, _} = :code.load_binary(backend, ~c"rabbit_paxos_kv.erl", code)
 
 		Application.load(:paxos_kv)
 		Application.put_env(:paxos_kv, :nodes, Enum.map(String.split(%q, ","), &String.to_atom/1))
@@ -115,7 +113,7 @@ func startIntegrated(t *testing.T, o beam.OTP, name string, page integrationPage
 }
 
 // integrationSupport is the build of both clients, and of the stand-ins for the software that the
-// page integrates.
+// guides and the examples integrate.
 var integrationSupport = beam.Build{
 	Base:    &erlclient.MixLibs,
 	Sources: []string{"../testdata/integration.exs"},

@@ -1,4 +1,5 @@
-# Stand-ins for the third-party software in docs/guides, and helpers for TestIntegrationRecipes.
+# Stand-ins for the third-party software in docs/guides and examples, and helpers for
+# TestIntegrationRecipes.
 
 defmodule Commanded.Registration.Adapter do
   @callback child_spec(term, term) :: term

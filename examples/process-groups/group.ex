@@ -1,15 +1,9 @@
-# Process groups
-
-You want to find all processes in the cluster that have some role. Let each process put a key that
-is tied to it, and list the keys by their prefix. The store erases a key when its process exits or
-its node stops.
-
-This module uses the [Elixir client](../../clients/elixir/README.md), whose functions are in
-`paxos_kv` in Erlang. For Go, see [service registration](service-registration.md). Over HTTP, write
-the keys in a [session](http-locks.md).
-
-```elixir
 defmodule MyApp.Group do
+  @moduledoc """
+  Cluster-wide process groups. Each member has a key that is tied to its process, and the keys of a
+  group share a prefix.
+  """
+
   alias PaxosKV.Client
 
   @doc "Adds the caller. The watch reports the loss of its membership."
@@ -32,6 +26,7 @@ defmodule MyApp.Group do
     end
   end
 
+  @doc "Lists the members, with a read from a quorum."
   @spec members(term) :: {:ok, [pid]} | {:error, Client.reason()}
   def members(group) do
     with {:ok, keys} <- Client.keys(prefix: {__MODULE__, group}),
@@ -48,20 +43,3 @@ defmodule MyApp.Group do
   def update(members, {:departed, {_, _, pid}, _, _, _}), do: MapSet.delete(members, pid)
   def update(members, event) when event in [:behind, :current], do: members
 end
-```
-
-`members` reads a quorum. Its result is not a snapshot, but includes every process that joined
-before the call and is still a member.
-
-To send to a group often, keep a local set with `follow` and `update`, which use a
-[presence watch](presence.md). The set is complete at each `:current` event, and stays as it is
-during an outage. `update` has no clause for `:closed`, so a follower crashes when the client stops.
-
-## What can go wrong
-
-- **A member receives `{:paxos_kv, watch, {:lost, key, rev, reason}}`.** Its key may be erased, for
-  example in a partition. The member must call `join` again until that succeeds, or exit.
-- **`join` or `leave` returns an error.** The change may have taken effect. Repeat the call, or
-  exit.
-- **The group lists a dead pid.** [Erasing its key](../guarantees.md#key-erasure) takes time.
-  Monitor a member whose reply you need.
