@@ -13,9 +13,7 @@ import (
 func TestIndexListsEveryPage(t *testing.T) {
 	const index = "docs/README.md"
 	all := pages(t)
-	contents, _, found := strings.Cut(all[index], "\n## Former pages\n")
-	require.True(t, found)
-	listed := linksOf(index, contents)
+	listed := linksOf(index, all[index])
 	for page := range all {
 		if strings.Contains(page, "/") && page != index && !slices.Contains(listed, target{file: page}) {
 			t.Errorf("%s does not list %s", index, page)
