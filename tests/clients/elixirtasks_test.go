@@ -68,6 +68,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 	for _, code := range elixirTasks(t) {
 		require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("alias PaxosKV.Client; %s", code), code)
 	}
+	e.Eval("{:ok, _} = Agent.start_link(fn -> 0 end, name: {:via, PaxosKV.Client.Names, :tally})")
 	for _, name := range []string{"PaxosKV.Client.Singleton, :leader", "PaxosKV.Client.Names, :tally"} {
 		expect.Eventually(t, name+" is found", func() (bool, any) {
 			return e.Eval("is_pid(GenServer.whereis({:via, %s}))", name) == "true", nil

@@ -17,12 +17,9 @@ import (
 )
 
 func guardedExample(ctx context.Context, kv *paxoskv.Store) error {
-	lock, err := kv.Lock(ctx, "leader")
-	if err != nil {
-		return err
-	}
-	defer lock.Unlock()
-	return kv.Txn().IfHeld("leader", lock.Token).Set("state", 42).Commit(ctx)
+	return kv.Campaign(ctx, "leader", func(ctx context.Context, token uint64) error {
+		return kv.Txn().IfHeld("leader", token).Set("state", 42).Commit(ctx)
+	})
 }
 
 func transferExample(ctx context.Context, kv *paxoskv.Store) error {
