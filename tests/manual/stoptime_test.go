@@ -20,6 +20,7 @@ func TestDeploymentsAllowForCleanStop(t *testing.T) {
 	for path, setting := range map[string]string{
 		"deploy/kubernetes/base/statefulset.yaml": `(?m)^      terminationGracePeriodSeconds: (\d+)`,
 		"deploy/systemd/paxoskv.service":          `(?m)^TimeoutStopSec=(\d+)$`,
+		"docs/guides/entities.md":                 `allow (\d+) s before SIGKILL`,
 		"docs/operating/kubernetes.md":            "`terminationGracePeriodSeconds` of at least (\\d+)",
 		"docs/operating/restart.md":               `Allow (\d+) s before SIGKILL`,
 	} {
