@@ -7,9 +7,13 @@ import (
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
+
+// maxCollections is the number of tombstones that the command collect handles at a time.
+const maxCollections = 100
 
 // errUsage is the error for a command that has none of the forms in doc.go.
 var errUsage = errors.New("not a command of this form")
@@ -36,6 +40,7 @@ const (
 
 func init() {
 	commands = map[string]command{
+		"with":    {1, nothing, (*interpreter).with},
 		"nodes":   {1, nothing, (*interpreter).bootstrap},
 		"start":   {1, nothing, func(l *interpreter, w []string) error { l.start(w[0]); return nil }},
 		"stop":    {1, nothing, on(func(l *interpreter, n *node, _ []string) error { l.Stop(n.Name()); return nil })},
@@ -43,6 +48,7 @@ func init() {
 		"put":     {3, everything, on((*interpreter).put)},
 		"get":     {2, everything, on((*interpreter).request)},
 		"release": {2, everything, on((*interpreter).request)},
+		"delete":  {2, everything, on((*interpreter).request)},
 		"deliver": {0, everything, (*interpreter).handle},
 		"twice":   {0, everything, (*interpreter).handle},
 		"drop":    {0, everything, (*interpreter).handle},
@@ -60,6 +66,12 @@ func init() {
 			l.Input(n, func(out *paxos.Output) { n.Sweep(l.Time(n), out) })
 			return nil
 		})},
+		"collect": {1, nothing, on(func(l *interpreter, n *node, _ []string) error {
+			l.Input(n, func(out *paxos.Output) { n.CollectHeld(l.Time(n), maxCollections, out) })
+			return nil
+		})},
+		"memory": {2, nothing, on((*interpreter).memory)},
+		"damage": {2, nothing, on((*interpreter).damage)},
 		"resize": {2, everything, on((*interpreter).resize)},
 		"log":    {1, nothing, on(func(_ *interpreter, n *node, _ []string) error { n.logs = true; return nil })},
 		"refuses": {1, nothing, on(func(l *interpreter, n *node, w []string) error {
@@ -98,6 +110,22 @@ func (l *interpreter) command(line string) error {
 	}
 	l.verb, l.shows = w[0], c.shows
 	return c.run(l, w[1:])
+}
+
+// with selects the features of the nodes that start afterwards.
+func (l *interpreter) with(w []string) error {
+	l.features = features{}
+	for _, name := range w {
+		switch name {
+		case "capabilities":
+			l.capabilities = true
+		case "disks":
+			l.disks = true
+		default:
+			return errUsage
+		}
+	}
+	return nil
 }
 
 // bootstrap starts the first nodes of a new cluster, and runs them until they have bootstrapped it.
@@ -153,8 +181,11 @@ func (l *interpreter) begin(n *node, r paxos.Request) {
 
 func (l *interpreter) request(n *node, w []string) error {
 	r := paxos.Request{Kind: paxos.Get, Key: paxos.Key(w[0])}
-	if l.verb == "release" {
+	switch l.verb {
+	case "release":
 		r.Kind, r.Rev = paxos.Release, n.found[r.Key]
+	case "delete":
+		r.Kind, r.Rev = paxos.Delete, n.found[r.Key]
 	}
 	l.begin(n, r)
 	return nil
@@ -220,6 +251,17 @@ func (l *interpreter) resize(n *node, w []string) error {
 	size, err := strconv.Atoi(w[0])
 	l.Input(n, func(out *paxos.Output) { n.Resize(l.Time(n), size, out) })
 	return err
+}
+
+// memory limits the memory of a node's data.
+func (l *interpreter) memory(n *node, w []string) error {
+	bytes, err := strconv.ParseInt(w[0], 10, 64)
+	if err != nil {
+		return err
+	}
+	limits := capacity.Limits{Memory: bytes, Persistent: n.disk != nil}
+	l.Input(n, func(out *paxos.Output) { n.SetLimits(l.Time(n), limits, out) })
+	return nil
 }
 
 // cut partitions a node from others, or reconnects it for the command join.

@@ -14,6 +14,7 @@ import (
 type interpreter struct {
 	*machinetest.Cluster[*node]
 	size int
+	features
 	// incarnations counts the starts of each node.
 	incarnations map[string]uint64
 	// lost are the patterns of the messages that the network drops.
@@ -26,6 +27,15 @@ type interpreter struct {
 	transcript []string
 }
 
+// features are the optional parts of the nodes, which the command with selects.
+type features struct {
+	// capabilities makes the nodes exchange their capabilities. Without that they use no extension
+	// of the protocol, which keeps a scenario short.
+	capabilities bool
+	// disks makes the nodes persistent.
+	disks bool
+}
+
 type node struct {
 	*machine.Node
 	id    paxos.NodeID
@@ -33,6 +43,8 @@ type node struct {
 	logs  bool
 	// found has, for each key, the rev that a call on this node last returned.
 	found map[paxos.Key]paxos.Rev
+	// disk is nil for an in-memory node.
+	disk *disk
 }
 
 func (n *node) Name() string { return n.id.Name }
@@ -44,8 +56,9 @@ type call struct {
 
 // reset discards all nodes. The clock starts before 1970, so that ballots count from 1.
 func (l *interpreter) reset() {
-	*l = interpreter{Cluster: machinetest.New[*node](-1e9, 10), incarnations: make(map[string]uint64)}
-	l.OnOutput, l.Route = l.report, l.route
+	*l = interpreter{Cluster: machinetest.New[*node](-1e9, 10), features: l.features,
+		incarnations: make(map[string]uint64)}
+	l.OnOutput, l.Route = l.onOutput, l.route
 }
 
 func (l *interpreter) printf(format string, args ...any) {
@@ -75,9 +88,39 @@ func (l *interpreter) start(name string) {
 	delete(l.ClockOffset, name)
 	l.incarnations[name]++
 	id := paxos.NodeID{Name: name, Incarnation: l.incarnations[name]}
+	timing := paxos.DefaultTiming
+	if l.disks {
+		timing.InlineBytes, timing.CacheBytes = inlineBytes, cacheBytes
+	}
 	n := &node{id: id, calls: make(map[paxos.OpID]call), found: make(map[paxos.Key]paxos.Rev),
-		Node: machine.NewNode(id, uint32(id.Incarnation), l.size, 1+uint64(name[0])*id.Incarnation, paxos.DefaultTiming)}
+		Node: machine.NewNode(id, uint32(id.Incarnation), l.size, 1+uint64(name[0])*id.Incarnation, timing)}
+	if l.disks {
+		n.disk = newDisk()
+		n.EnablePersistence()
+	}
 	l.Join(n)
+}
+
+// onOutput reports the output of a node, and then does the work of its driver.
+func (l *interpreter) onOutput(n *node, out *paxos.Output) {
+	l.report(n, out)
+	if n.disk != nil {
+		l.serveDisk(n, out.ValueReads)
+	}
+	if l.capabilities {
+		l.exchangeCapabilities(n)
+	}
+}
+
+// exchangeCapabilities gives a node the capabilities of the peers from which it would request them.
+func (l *interpreter) exchangeCapabilities(n *node) {
+	for _, peer := range l.All() {
+		if incarnation, needs := n.Member.NeedsCapabilities(peer.Name()); needs {
+			l.Input(n, func(out *paxos.Output) {
+				n.SetCapabilities(l.Time(n), peer.Name(), incarnation, paxos.Supported(), out)
+			})
+		}
+	}
 }
 
 // report adds the output of a node to the transcript.

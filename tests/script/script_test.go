@@ -35,7 +35,9 @@ func TestConversations(t *testing.T) {
 func TestBadCommands(t *testing.T) {
 	for _, text := range []string{"dance", "put", "nodes x a", "nodes 1 a\nput b k v", "nodes 1 a\nput a k",
 		"nodes 1 a\nput a k v on pid:p@b", "nodes 1 a\ndeliver a a prepare", "nodes 1 a\nfire a turn",
-		"nodes 1 a\ngone a p", "nodes 1 a\nresize a x", "nodes 1 a\ncut a b", "nodes 1 a\nrun x"} {
+		"nodes 1 a\ngone a p", "nodes 1 a\nresize a x", "nodes 1 a\ncut a b", "nodes 1 a\nrun x",
+		"with wings", "nodes 1 a\nmemory a x", "nodes 1 a\nput a k value\ndamage a k",
+		"with disks\nnodes 1 a\nput a k v\ndamage a k"} {
 		_, err := Run(text)
 		require.Error(t, err, text)
 	}

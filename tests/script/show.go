@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,10 +9,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// nodeName formats a node ID as its name, with one prime for each earlier incarnation.
+// nodeName formats a node ID as its name, with one prime for each earlier incarnation. A
+// placeholder is in parentheses.
 func nodeName(n paxos.NodeID) string {
-	if n.Incarnation == 0 {
+	switch {
+	case n.Incarnation == 0:
 		return n.Name
+	case n.IsPlaceholder():
+		return "(" + n.Name + ")"
 	}
 	return n.Name + strings.Repeat("'", int(n.Incarnation-1))
 }
@@ -37,9 +42,16 @@ func entry(e *paxos.Entry) string {
 		return "nothing"
 	case e.Tombstone:
 		return "T" + ballot(e.Rev)
+	case e.IsLost():
+		return "L" + ballot(e.Rev) + "[lost]"
+	case e.IsStub():
+		return "L" + ballot(e.Rev) + "[stub]"
 	}
 	return fmt.Sprintf("L%s(%s)", ballot(e.Rev), e.Value)
 }
+
+// showValue formats the result of a read or a repair, which is empty without an intact value.
+func showValue(v paxos.Value) string { return cmp.Or(string(v), "no intact value") }
 
 func vote(v paxos.Vote) string {
 	s := "@" + ballot(v.Ballot)
@@ -74,6 +86,9 @@ func showBody(b paxos.Body) string {
 		if b.Suspects {
 			s += " if suspected"
 		}
+		if b.AllowsStub {
+			s += " allowing a stub"
+		}
 		return s
 	case paxos.Accept:
 		return s + " " + ballot(b.Ballot) + " " + entry(b.Entry)
@@ -95,8 +110,44 @@ func showBody(b paxos.Body) string {
 		return s + " " + showConfig(b.Vote.Config)
 	case paxos.ConfigChosen:
 		return s + " " + showConfig(b.Config)
+	case paxos.Summary:
+		if b.Same {
+			return s + ": same digest"
+		}
+	case paxos.Difference:
+		return s + ": " + showListed(b.Slots)
+	case paxos.Fetch:
+		return s + " " + list(b.Keys, func(k paxos.Key) string { return string(k) })
+	case paxos.Fetched:
+		return s + " " + list(b.Held, func(h paxos.Held) string { return entry(h.Entry) + "@" + ballot(h.Ballot) })
+	case paxos.ValueRequest:
+		return s + " " + string(b.Ref.Key) + " " + ballot(b.Ref.Rev)
+	case paxos.ValueReply:
+		return s + ": " + showValue(b.Value)
+	case paxos.VacancyRequest:
+		return s + ", confirmed: " + list(b.Confirmed, nodeName)
+	case paxos.Dispensable:
+		return s + ", failed: " + list(b.Failed, nodeName) + ", has the entries of: " + list(b.Members, nodeName)
 	}
 	return s
+}
+
+// list formats some items, or "none".
+func list[T any](items []T, format func(T) string) string {
+	texts := make([]string, len(items))
+	for i, item := range items {
+		texts[i] = format(item)
+	}
+	return cmp.Or(strings.Join(texts, " "), "none")
+}
+
+// showListed formats the keys and ballots that a source of a pass lists.
+func showListed(slots []paxos.SlotDifference) string {
+	var all []paxos.Listed
+	for _, s := range slots {
+		all = append(all, s.Listed...)
+	}
+	return list(all, func(r paxos.Listed) string { return string(r.Key) + "@" + ballot(r.Ballot) })
 }
 
 func showMessage(e paxos.Envelope) string {
@@ -104,11 +155,14 @@ func showMessage(e paxos.Envelope) string {
 }
 
 // sends adds outgoing messages to the transcript, one line for consecutive messages with the same
-// text. It omits the members' lists of their connections.
+// text. It omits the members' lists of their connections, and the reports of their durable writes.
 func (l *interpreter) sends(es []paxos.Envelope) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e paxos.Envelope) bool {
-		_, is := e.Body.(paxos.Links)
-		return is || len(l.kinds) > 0 && !slices.Contains(l.kinds, kind(e.Body))
+		switch e.Body.(type) {
+		case paxos.Links, paxos.Progress:
+			return true
+		}
+		return len(l.kinds) > 0 && !slices.Contains(l.kinds, kind(e.Body))
 	})
 	for i := 0; i < len(es); {
 		text, to := showBody(es[i].Body), []paxos.NodeID{es[i].To}
@@ -140,6 +194,8 @@ func showResult(r paxos.Result) string {
 		return "not found"
 	case paxos.Indeterminate:
 		return "indeterminate"
+	case paxos.Damaged:
+		return "damaged"
 	}
 	return "done"
 }
@@ -161,6 +217,9 @@ func (l *interpreter) show(key paxos.Key) {
 			}
 			s = "promised " + ballot(r.Promised) + ", holds " +
 				vote(paxos.Vote{Entry: r.Held.Entry, Ballot: r.Held.Ballot, Own: r.Held.Own})
+			if r.Held.Epoch == paxos.Proven {
+				s += " proven"
+			}
 		}
 		l.printf("%s: %s", nodeName(n.id), s)
 	}
