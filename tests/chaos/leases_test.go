@@ -147,7 +147,7 @@ func (w *world) finishLeases() []string {
 // is no other fault, so nothing excuses a late notice.
 func TestRenewedHoldersAreNotifiedInPartition(t *testing.T) {
 	parts.Need(t, parts.Network)
-	w := newWorld(t, &options{size: 3, spares: 1, plant: flags.plant})
+	w := newWorld(t, &options{size: 3, spares: 1})
 	w.measureDelays()
 	members := w.hosts[0].node.Cluster().Members
 	spare := slices.IndexFunc(w.hosts, func(h *host) bool { return !slices.Contains(members, h.node.Name) })

@@ -65,7 +65,6 @@ type options struct {
 	entities     bool
 	noLedgers    bool
 	faults       string // their kinds, each as often as it is likely
-	plant        string // the name of a planted fault
 	// releasedNodes is the number of nodes that run release 0.4.
 	releasedNodes int
 	data          preload.Options
@@ -92,7 +91,6 @@ func init() {
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")
 	flag.StringVar(&flags.faults, "faults", "", "the kinds of faults, such as 'kill kill clock' (all of them)")
-	flag.StringVar(&flags.plant, "plant", "", "plant a fault in the nodes, by its name")
 	flag.StringVar(&flags.phase, "phase", "", "begin with a long phase: a member is 'down' or 'isolated', or the cluster is 'full'; ignores -data")
 	flag.IntVar(&flags.roomMegabytes, "room", 8, "with -phase, the MiB of each volume, or without -disk of the memory for the data")
 	flags.data.DefineFlags()

@@ -3,31 +3,34 @@
 package chaos
 
 import (
-	"flag"
-	"fmt"
-	"os"
-	"os/exec"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
+	"github.com/paxoskv/paxoskv/tests/chaos/internal/mutant"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/overlay"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/transfers"
 )
 
-var plantedSeeds = flag.Int("planted.seeds", 0, "how many seeds each planted fault may take; 0 leaves them out")
+// Every mutant is detected within a limited number of seeds. The same run without it finds nothing.
+func TestChaosDetectsMutants(t *testing.T) {
+	parts.Need(t, parts.Network)
+	suite.Detect(t)
+}
 
-// planted are faults of the nodes that a run has to find, by their names. Those that the simulator
-// finds are planted there alone, in tests/mutants.
-var planted = map[string]struct {
-	edits []overlay.Edit
-	// args make a run in which the fault is likely to show, and finds is what it says then.
-	args  []string
-	finds string
-}{
+func TestBuildMutants(t *testing.T) { suite.Compile(t) }
+
+var suite = mutant.Suite{
+	Mutants: mutants,
+	// Entities are off unless a mutant needs them, because they could report a fault of the store
+	// before its own check does.
+	Args:       []string{"-test.run=^TestClusterIsCorrectUnderFaults$", "-time=20s", "-entities=false"},
+	HasControl: true,
+}
+
+// mutants are the faults of the nodes that a run has to detect, by name. Those that the simulator
+// detects are only in tests/mutants.
+var mutants = map[string]mutant.Mutant{
 	"an acceptor that forgets at restart": {
 		[]overlay.Edit{{File: "internal/node/driver/disk.go", Old: "uint64(time.Now().UnixMilli())<<16 | uint64(rand.Uint32N(1<<16))", New: "1 | uint64(time.Now().UnixMilli()*0)"}},
 		[]string{"-faults=kill kill kill oneway slow"}, "not linearizable|one put took effect twice"},
@@ -164,43 +167,3 @@ var transferRun = []string{"-entities", "-no-ledgers", "-faults=slow", "-every=2
 var damageRun = []string{"-damage", "-faults=slow", "-time=4s"}
 
 var powerCuts = []string{"-disk", "-faults=crash crash crash outage oneway"}
-
-// Every mutant is detected within a limited number of seeds. The same run without it finds nothing.
-func TestChaosDetectsMutants(t *testing.T) {
-	parts.Need(t, parts.Network)
-	if *plantedSeeds == 0 {
-		t.Skip("left out: takes minutes; ask for it with -planted.seeds")
-	}
-	for name, p := range planted {
-		t.Run(name, func(t *testing.T) {
-			run := func(seed int, plant string) (string, error) {
-				// Entities are off unless a fault needs them, because they could report a fault of
-				// the store before its own check does.
-				args := append([]string{"-test.run=^TestClusterIsCorrectUnderFaults$", "-time=20s", "-entities=false",
-					fmt.Sprint("-seed=", seed), "-plant=" + plant}, p.args...)
-				out, err := exec.Command(os.Args[0], args...).CombinedOutput()
-				return string(out), err
-			}
-			out := ""
-			for seed := range *plantedSeeds {
-				var err error
-				if out, err = run(seed, name); err != nil {
-					require.Regexp(t, p.finds, out)
-					t.Logf("found with seed %d", seed)
-					out, err = run(seed, "")
-					require.NoError(t, err, "without the fault: %s", out)
-					return
-				}
-			}
-			require.Fail(t, "not found", "in %d seeds: %s", *plantedSeeds, out)
-		})
-	}
-}
-
-// Only the nightly search runs the mutants, so it would be the first to compile them.
-func TestBuildMutants(t *testing.T) {
-	parts.Long(t)
-	for name, p := range planted {
-		assert.NoError(t, overlay.Compile(t.TempDir(), "../..", p.edits), name)
-	}
-}

@@ -128,7 +128,7 @@ func newWorld(t *testing.T, o *options) *world {
 		workload: newWorkload(o.seed), record: record{nodes: nodes, size: o.size, wallAtZero: time.Now().UnixNano() - now()}}
 	w.alarmJournal, w.transferJournal = filepath.Join(dir, "alarms"), filepath.Join(dir, "transfers")
 	w.data = preload.New(t, o.data, func() []preload.Node { return w.dataNodes })
-	build(t, dir, planted[o.plant].edits, "./cmd/agent")
+	build(t, dir, suite.Planted(t), "./cmd/agent")
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
 			h := w.hosts[number-1]

@@ -25,7 +25,6 @@ var (
 	size    = flag.Int("size", 3, "the number of members: 3 or 5")
 	disk    = flag.Bool("disk", true, "give the nodes data directories; without them, not all can stop")
 	only    = flag.String("operations", "", "the operations, such as 'restart deploy' (all of them)")
-	plant   = flag.String("plant", "", "revert a fix, by the name of its mutant")
 	keep    = flag.String("keep", "", "a directory in which the journal and the logs stay")
 	limited = flag.String("limited", "", "the operations during which -bandwidth applies (all of them)")
 	silence = flag.Duration("erlang.silence", 0, "the silence timeout of the Erlang nodes (the product's)")
@@ -41,9 +40,6 @@ func TestPlannedOperationsFailNoCall(t *testing.T) {
 		t.Skip("left out: takes minutes; run it with make planned")
 	}
 	require.Contains(t, []int{3, 5}, *size, "-size")
-	if *plant != "" {
-		require.Contains(t, mutants, *plant, "-plant")
-	}
 	t.Logf("seed %d, %d members, disk: %t", *seed, *size, *disk)
 	random := rand.New(rand.NewPCG(*seed, 0))
 	selected := selectOperations(t)

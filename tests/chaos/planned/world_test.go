@@ -87,7 +87,7 @@ type world struct {
 func newWorld(t *testing.T, random *rand.Rand) *world {
 	w := &world{t: t, random: random, dir: runDirectory(t), size: *size,
 		launches: make(map[role]int), wrongClocks: make(map[role]int)}
-	w.programs = build(t, mutants[*plant].edits)
+	w.programs = build(t, suite.Planted(t))
 	w.freePorts = append(ports.Free(t, ports.Max), ports.Free(t, ports.Max)...) // a surge doubles the nodes
 	w.data = preload.New(t, dataOptions, w.dataNodes)
 	var err error
