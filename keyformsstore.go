@@ -13,7 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the calls of a Store on keys with two forms: see textcompat.go.
+// This file has the calls of a Store on keys with two forms: see keyforms.go.
 
 func (v *view) locator(ctx context.Context, b *bucket.Bucket, policy driver.WithoutQuorum) locator {
 	return func(form term.Raw) (Entry, error) {

@@ -23,8 +23,8 @@ import (
 //  2. Only the binary form decides who creates an entry. So a write to the list form requires that
 //     its entry still exists, and otherwise starts again.
 //
-// This file has the rules. storecompat.go and watchcompat.go apply them to a Store, and
-// servercompat.go and serverwatchcompat.go to Servers.
+// This file has the rules. keyformsstore.go applies them to a Store, keyformsservers.go to Servers,
+// and keyformswatch.go to the watches of both.
 
 // keyForms has the canonical encodings of a key. A nil *keyForms stands for a key with one form.
 type keyForms struct{ binary, list term.Raw }

@@ -19,7 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file has the requests of Servers on keys with two forms: see textcompat.go. Each consists of
+// This file has the requests of Servers on keys with two forms: see keyforms.go. Each consists of
 // several ordinary requests, whose keys are of type term.Raw and so have one form.
 
 func (s Servers) locator(x *exchange, opts ...GetOption) locator {
