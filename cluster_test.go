@@ -9,11 +9,12 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func TestNewLeaderElectedWhenNodeStops(t *testing.T) {
 	t.Parallel()
-	stores := startThree(t)
+	stores := storetest.StartThree(t)
 	ctx := apptest.Context(t)
 	terms := make(chan int, len(stores))
 	for i, kv := range stores {
@@ -36,8 +37,8 @@ func TestWatchClusterNeedsRunningStore(t *testing.T) {
 // WatchCluster reports the loss and return of the quorum, and other changes of the cluster.
 func TestWatchClusterReportsQuorumChanges(t *testing.T) {
 	t.Parallel()
-	nodes := newNetwork(t)
-	stores := nodes.startMembers()
+	nodes := storetest.NewNetwork(t)
+	stores := nodes.StartMembers()
 	ctx, stop := context.WithCancel(apptest.Context(t))
 	infos, err := stores[0].WatchCluster(ctx)
 	require.NoError(t, err)
@@ -53,7 +54,7 @@ func TestWatchClusterReportsQuorumChanges(t *testing.T) {
 	until("the new size", func(i paxoskv.ClusterInfo) bool { return i.Size == 2 && len(i.Seats) == 2 })
 	require.NoError(t, stores[1].Close())
 	until("the loss of the quorum", func(i paxoskv.ClusterInfo) bool { return !i.Quorum })
-	nodes.start(1)
+	nodes.Start(1)
 	until("the next quorum", func(i paxoskv.ClusterInfo) bool { return i.Quorum })
 	stop()
 	for range infos { // it is closed

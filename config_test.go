@@ -66,7 +66,7 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 	t.Parallel()
 	ctx := apptest.Context(t)
 	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"),
-		paxoskv.NoEPMD(), listenOnFreePort(t))
+		paxoskv.NoEPMD(), storetest.ListenOnFreePort(t))
 	require.NoError(t, err)
 	defer all.Close()
 	kv := all.Bucket("jobs")
@@ -89,7 +89,7 @@ func TestConfigFollowsEmptiedBucket(t *testing.T) {
 // Readers get all versions in order, and later readers get the latest.
 func TestConfigLosesNoUpdate(t *testing.T) {
 	t.Parallel()
-	ctx, stores := apptest.Context(t), startThree(t)
+	ctx, stores := apptest.Context(t), storetest.StartThree(t)
 	reader, err := stores[0].Config(ctx, "count")
 	require.NoError(t, err)
 	latest, changed := reader.Latest()

@@ -16,12 +16,13 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // startBucket starts a bucket on the node of a store.
 func startBucket(t *testing.T, on *paxoskv.Store, name string, o sup.BucketOptions) (gen.Process, *paxoskv.Store) {
 	t.Helper()
-	n := paxoskv.Internals(on).Node()
+	n := storetest.Internals(on).Node()
 	p, err := n.Spawn("", gen.ProcessOptions{}, sup.BucketWith(name, o))
 	require.NoError(t, err)
 	kv := on.Bucket(name)
@@ -49,7 +50,7 @@ func listKeys(t *testing.T, kv *paxoskv.Store) (keys []any) {
 // own options. A bucket that already had keys stays as it is.
 func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 	t.Parallel()
-	stores, ctx := startThree(t), apptest.Context(t)
+	stores, ctx := storetest.StartThree(t), apptest.Context(t)
 	var jobs []*paxoskv.Store
 	for i, n := range stores {
 		_, kv := startBucket(t, n, "jobs", sup.BucketOptions{Emptiable: i == 0})
@@ -80,7 +81,7 @@ func TestFirstUseDeterminesWhetherBucketIsEmptiable(t *testing.T) {
 		require.ErrorIs(t, kv.Empty(ctx), paxoskv.ErrRefused)
 	}
 	require.Len(t, listKeys(t, same), 1)
-	_, err = paxoskv.Internals(stores[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
+	_, err = storetest.Internals(stores[0]).Node().Spawn("", gen.ProcessOptions{}, sup.BucketWith("PaxosKV", sup.BucketOptions{Emptiable: true}))
 	require.ErrorIs(t, err, paxoskv.ErrRefused)
 	over, cancel := context.WithCancel(ctx)
 	cancel()
@@ -94,7 +95,7 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	dir, ctx := t.TempDir(), apptest.Context(t)
 	start := func() *paxoskv.Store {
 		kv, err := paxoskv.Start(ctx, "d@127.0.0.1", paxoskv.Size(1), paxoskv.DataDir(dir), paxoskv.Cookie("secret"),
-			paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), listenOnFreePort(t))
+			paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t))
 		require.NoError(t, err)
 		t.Cleanup(func() { kv.Close() })
 		return kv
@@ -112,7 +113,7 @@ func TestEmptySurvivesRestart(t *testing.T) {
 	require.Empty(t, listKeys(t, kv.Bucket("jobs")))
 	puts(t, kv.Bucket("jobs"), 1)
 	expect.Eventually(t, "the others are forgotten", func() bool {
-		records, _, _ := paxoskv.Internals(kv).Held()
+		records, _, _ := storetest.Internals(kv).Held()
 		return records < 10
 	})
 	require.Len(t, listKeys(t, kv.Bucket("jobs")), 1)
@@ -122,8 +123,8 @@ func TestEmptySurvivesRestart(t *testing.T) {
 // does not count, because it is expected to return.
 func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	t.Parallel()
-	cluster, nodes := newNetwork(t), nodeNames[:3]
-	stores := cluster.startMembers()
+	cluster, nodes := storetest.NewNetwork(t), storetest.NodeNames[:3]
+	stores := cluster.StartMembers()
 	supervisors := make([]gen.Process, 3)
 	var kv *paxoskv.Store
 	for i := range nodes {
@@ -135,7 +136,7 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	left := func(nodes ...string) {
 		t.Helper()
 		expect.Eventually(t, fmt.Sprint("these are left: ", nodes), func() bool {
-			return slices.Equal(nodes, supervisorsIn(t, paxoskv.Internals(stores[0]).Own()))
+			return slices.Equal(nodes, supervisorsIn(t, storetest.Internals(stores[0]).Own()))
 		})
 	}
 	left(nodes...)
@@ -146,13 +147,13 @@ func TestEndsWithLastEmptiesAfterCleanShutdowns(t *testing.T) {
 	left(nodes[2])
 	require.NoError(t, stores[0].Err(), "the node goes on")
 
-	stores[2] = cluster.start(2)
+	stores[2] = cluster.Start(2)
 	last, kv := startBucket(t, stores[2], "jobs", sup.BucketOptions{EndsWithLast: true})
 	require.Len(t, listKeys(t, kv), 1, "it has not ended")
 	require.NoError(t, last.Exit("shutdown"))
 	left()
 	expect.Eventually(t, "the bucket is empty", func() bool {
-		return !holdsAny(t, paxoskv.Internals(stores[0]).Own(), bucket.OwnKey("generation"))
+		return !holdsAny(t, storetest.Internals(stores[0]).Own(), bucket.OwnKey("generation"))
 	})
 	_, kv = startBucket(t, stores[1], "jobs", sup.BucketOptions{EndsWithLast: true})
 	puts(t, kv, "k")

@@ -19,6 +19,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 var (
@@ -60,14 +61,14 @@ func TestStartHostsEntitiesAndCloseDrainsThem(t *testing.T) {
 	for role, option := range map[string]paxoskv.StartOption{"NoSeat": paxoskv.NoSeat(), "Standby": paxoskv.Standby()} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			n, farewells := newNetwork(t), entity.Kind{Name: "farewells", Actor: &farewell{}}
-			router := n.start(0, paxoskv.Size(1), paxoskv.Entities(tallies.Kind))
+			n, farewells := storetest.NewNetwork(t), entity.Kind{Name: "farewells", Actor: &farewell{}}
+			router := n.Start(0, paxoskv.Size(1), paxoskv.Entities(tallies.Kind))
 			require.Empty(t, tallies.Hosts(router))
 			require.Contains(t, readinessOf(router), "[+] entities")
 			for run := range 2 {
-				kv := n.start(1, option, paxoskv.Entities(tallies), paxoskv.Entities(farewells))
-				require.Equal(t, nodeNames[1:2], tallies.Hosts(kv))
-				require.Equal(t, nodeNames[1:2], farewells.Hosts(kv))
+				kv := n.Start(1, option, paxoskv.Entities(tallies), paxoskv.Entities(farewells))
+				require.Equal(t, storetest.NodeNames[1:2], tallies.Hosts(kv))
+				require.Equal(t, storetest.NodeNames[1:2], farewells.Hosts(kv))
 				require.Contains(t, readinessOf(kv), "[+] entities")
 				requireTally(t, router, run+1)
 				var isSaved bool
@@ -81,7 +82,7 @@ func TestStartHostsEntitiesAndCloseDrainsThem(t *testing.T) {
 
 func TestEveryHandleCallsEntitiesUntilClose(t *testing.T) {
 	for range 2 { // Default follows the restart
-		kv := newNetwork(t).start(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies))
+		kv := storetest.NewNetwork(t).Start(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies))
 		handles := []*paxoskv.Store{kv, kv.Text(), kv.Bucket("jobs"), paxoskv.Default(), paxoskv.Default().Bucket("unknown")}
 		for i, handle := range handles {
 			requireTally(t, handle, i+1)
@@ -97,28 +98,28 @@ func TestEveryHandleCallsEntitiesUntilClose(t *testing.T) {
 
 func TestReadinessWaitsOnlyForKindsOfStart(t *testing.T) {
 	parts.Long(t)
-	n, started := newNetwork(t), make(chan error, 1)
+	n, started := storetest.NewNetwork(t), make(chan error, 1)
 	go func() {
-		_, err := n.tryStart(0, paxoskv.Size(2), paxoskv.HandoverTimeout(0), paxoskv.Entities(tallies))
+		_, err := n.TryStart(0, paxoskv.Size(2), paxoskv.HandoverTimeout(0), paxoskv.Entities(tallies))
 		started <- err
 	}()
 	require.NoError(t, paxoskv.Default().WaitForBucket(apptest.Context(t)))
 	defer paxoskv.Close()
 	require.Contains(t, readinessOf(paxoskv.Default()), `[-] entities: kind "tallies"`)
 
-	other := n.start(1, paxoskv.Size(2))
+	other := n.Start(1, paxoskv.Size(2))
 	require.NoError(t, expect.Receive(t, "the start", started))
 	require.Contains(t, readinessOf(paxoskv.Default()), "[+] entities")
-	_, err := paxoskv.Internals(other).Node().Spawn("", gen.ProcessOptions{}, apptest.Supervisor(tallies.Router()))
+	_, err := storetest.Internals(other).Node().Spawn("", gen.ProcessOptions{}, apptest.Supervisor(tallies.Router()))
 	require.NoError(t, err)
 	require.NotContains(t, readinessOf(other), "entities")
 }
 
 func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 	t.Parallel()
-	kv := newNetwork(t).start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
+	kv := storetest.NewNetwork(t).Start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
 	requireTally(t, kv, 1)
-	apptest.KillAndAwaitRestart(t, paxoskv.Internals(kv).Node(), tallies.Name)
+	apptest.KillAndAwaitRestart(t, storetest.Internals(kv).Node(), tallies.Name)
 	expect.Eventually(t, "readiness", func() bool { return strings.Contains(readinessOf(kv), "[+] entities") })
 	requireTally(t, kv, 2)
 
@@ -134,33 +135,33 @@ func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n := newNetwork(t)
+	n := storetest.NewNetwork(t)
 	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.DataDir(t.TempDir()),
 		paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies)}
-	kv := n.start(0, options...)
+	kv := n.Start(0, options...)
 	requireTally(t, kv, 1)
 	apptest.Fill(t, kv)
-	paxoskv.Internals(kv).Stop() // leaves the host key on the disk
-	requireTally(t, n.start(0, options...), 2)
+	storetest.Internals(kv).Stop() // leaves the host key on the disk
+	requireTally(t, n.Start(0, options...), 2)
 }
 
 func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n, ctx := newNetwork(t), apptest.Context(t)
-	member := n.start(0, paxoskv.Size(1), paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies))
+	n, ctx := storetest.NewNetwork(t), apptest.Context(t)
+	member := n.Start(0, paxoskv.Size(1), paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies))
 	requireTally(t, member, 1)
 	free := apptest.Fill(t, member)
 	for i := 0; ; i++ { // spends the allowance for locks
-		_, err := member.Put(ctx, i, make([]byte, 1500), paxoskv.TiedToNode(nodeNames[0]))
+		_, err := member.Put(ctx, i, make([]byte, 1500), paxoskv.TiedToNode(storetest.NodeNames[0]))
 		if errors.Is(err, paxoskv.ErrFull) {
 			break
 		}
 		require.NoError(t, err)
 	}
-	kv := n.start(1, paxoskv.NoSeat(), paxoskv.Entities(tallies))
+	kv := n.Start(1, paxoskv.NoSeat(), paxoskv.Entities(tallies))
 	// Rarely, the new node puts its key before it learns that the member is full.
-	require.Contains(t, tallies.Hosts(kv), nodeNames[0])
+	require.Contains(t, tallies.Hosts(kv), storetest.NodeNames[0])
 	require.Contains(t, readinessOf(kv), "[+] entities")
 	requireTally(t, kv, 2)
 	free()
@@ -170,29 +171,29 @@ func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 func TestStartDoesNotWaitForUpgradeOfOldHost(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n, ctx := newNetwork(t), apptest.Context(t)
-	member, versioned := n.start(0, paxoskv.Size(1)), &entity.Type[int]{Kind: entity.Kind{Name: "versioned", Version: 1}}
+	n, ctx := storetest.NewNetwork(t), apptest.Context(t)
+	member, versioned := n.Start(0, paxoskv.Size(1)), &entity.Type[int]{Kind: entity.Kind{Name: "versioned", Version: 1}}
 	// A host of release 0.4 has a host key, and no info key.
 	key := entitykey.HostKey(etf.Atom(versioned.Name), member.ProcessByName("PaxosKV").Self())
 	old := succeeding(t)(member.Put(ctx, key, entitykey.Serving, paxoskv.Mutable()))
-	kv := n.start(1, paxoskv.NoSeat(), paxoskv.Entities(versioned))
-	require.Equal(t, nodeNames[:1], versioned.Hosts(kv))
+	kv := n.Start(1, paxoskv.NoSeat(), paxoskv.Entities(versioned))
+	require.Equal(t, storetest.NodeNames[:1], versioned.Hosts(kv))
 	require.Contains(t, readinessOf(kv), "[+] entities")
 	require.NoError(t, member.Delete(ctx, old))
-	expect.Eventually(t, "the new host", func() bool { return fmt.Sprint(versioned.Hosts(kv)) == fmt.Sprint(nodeNames[1:2]) })
+	expect.Eventually(t, "the new host", func() bool { return fmt.Sprint(versioned.Hosts(kv)) == fmt.Sprint(storetest.NodeNames[1:2]) })
 }
 
 func TestStartDoesNotWaitForDirectQuorumIfAnotherNodeHosts(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n, members := newNetwork(t), nodeNames[:3]
+	n, members := storetest.NewNetwork(t), storetest.NodeNames[:3]
 	apptest.Stores(t, len(members), func(i int) (*paxoskv.Store, error) {
 		if i == 0 {
-			return n.tryStart(i, paxoskv.Entities(tallies))
+			return n.TryStart(i, paxoskv.Entities(tallies))
 		}
-		return n.tryStart(i, paxoskv.Allow(members...))
+		return n.TryStart(i, paxoskv.Allow(members...))
 	})
-	relayed := n.start(3, paxoskv.Entities(tallies))
+	relayed := n.Start(3, paxoskv.Entities(tallies))
 	require.Equal(t, members[:1], tallies.Hosts(relayed))
 	require.Contains(t, readinessOf(relayed), "[+] entities")
 	requireTally(t, relayed, 1)
@@ -221,7 +222,7 @@ func TestStartRejectsInvalidKinds(t *testing.T) {
 		{&entity.Type[int]{Kind: entity.Kind{Name: "both", Actor: &farewell{}}}, "has an Actor"},
 		{foreignKind{}, "foreignKind"},
 	} {
-		_, err := newNetwork(t).tryStart(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies, c.kind))
+		_, err := storetest.NewNetwork(t).TryStart(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies, c.kind))
 		require.ErrorIs(t, err, paxoskv.ErrRefused)
 		require.ErrorContains(t, err, c.cause)
 	}
@@ -230,7 +231,7 @@ func TestStartRejectsInvalidKinds(t *testing.T) {
 func TestStartFailsIfHostCannotRun(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	_, err := newNetwork(t).tryStart(0, paxoskv.Size(1), paxoskv.Limits{Key: 32}, paxoskv.Entities(tallies))
+	_, err := storetest.NewNetwork(t).TryStart(0, paxoskv.Size(1), paxoskv.Limits{Key: 32}, paxoskv.Entities(tallies))
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 	require.ErrorContains(t, err, `kind "tallies"`)
 }

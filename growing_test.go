@@ -25,12 +25,13 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // startAlone starts a node of size 1.
 func startAlone(t *testing.T, name string, opts ...paxoskv.StartOption) *paxoskv.Store {
 	t.Helper()
-	opts = append(opts, paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.Silence(expect.Silence),
+	opts = append(opts, paxoskv.Cookie("secret"), paxoskv.Size(1), storetest.LongSilence(),
 		paxoskv.Logger(slog.New(slog.DiscardHandler)))
 	kv, err := paxoskv.Start(apptest.Context(t), name, opts...)
 	require.NoError(t, err)

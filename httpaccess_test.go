@@ -18,6 +18,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/certs"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // httpNode is a cluster of one node with an HTTP server on loopback, and a client of it.
@@ -32,7 +33,7 @@ type httpNode struct {
 func tryStartHTTP(t *testing.T, opts ...paxoskv.StartOption) (httpNode, error) {
 	n := httpNode{t: t, address: fmt.Sprint("127.0.0.1:", ports.One(t)), scheme: "http",
 		client: &http.Client{Timeout: expect.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}}
-	opts = append(opts, paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.NoEPMD(), listenOnFreePort(t), paxoskv.HTTP(n.address))
+	opts = append(opts, paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t), paxoskv.HTTP(n.address))
 	var err error
 	n.store, err = paxoskv.Start(apptest.Context(t), "web@127.0.0.1", opts...)
 	if err == nil {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
-	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func TestJoinAcceptsIPv6Addresses(t *testing.T) {
@@ -23,7 +23,7 @@ func TestJoinAcceptsIPv6Addresses(t *testing.T) {
 	}
 	stores := apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
 		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("n%d@::1", i), options[i], paxoskv.Cookie("secret"),
-			paxoskv.Silence(expect.Silence))
+			storetest.LongSilence())
 	})
 	_, err := stores[1].Put(apptest.Context(t), "key", "value", paxoskv.TiedToNode("n0@::1"))
 	require.NoError(t, err)

@@ -335,7 +335,7 @@ func TestKeyFormsAreCheckedOnceForRepeatedWatches(t *testing.T) {
 	c := apptest.Cluster(t, 3)
 	a := textActor{apptest.Spawn(t, c.Node(0)), paxoskv.Servers{Timeout: expect.Timeout}.Text(), c.Store(0)}
 	awaitChecks := func(want int) {
-		expect.Eventually(t, "the checks", func() (bool, any) { return paxoskv.Intents(a.Process) == want, paxoskv.Intents(a.Process) })
+		expect.Eventually(t, "the checks", func() (bool, any) { return storetest.Intents(a.Process) == want, storetest.Intents(a.Process) })
 	}
 	c.Partition(0)
 	expect.Eventually(t, "no quorum", func() bool { return !c.Store(0).Cluster().Quorum })

@@ -21,6 +21,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/leaks"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // starter starts nodes, each with a logger of its own. The store and the connections of a
@@ -31,7 +32,7 @@ func (s *starter) start(ctx context.Context, name string, opts ...paxoskv.StartO
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
 	s.loggers = append(s.loggers, weak.Make(log))
 	return paxoskv.Start(ctx, name, append([]paxoskv.StartOption{paxoskv.Cookie("secret"), paxoskv.Logger(log),
-		paxoskv.HTTP("127.0.0.1:0"), paxoskv.EmptiableBuckets("jobs"), paxoskv.Silence(expect.Silence)}, opts...)...)
+		paxoskv.HTTP("127.0.0.1:0"), paxoskv.EmptiableBuckets("jobs"), storetest.LongSilence()}, opts...)...)
 }
 
 // leavesNothing checks that the nodes that f starts release everything.

@@ -16,6 +16,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // waiters starts many Lock calls on a node, and returns when all are queued behind the earlier
@@ -33,10 +34,10 @@ func waiters(t testing.TB, ctx context.Context, kv *paxoskv.Store, earlier, many
 }
 
 // queued returns the number of waiters on a node.
-func queued(kv *paxoskv.Store) int { return paxoskv.Internals(kv).Driver.Waiters() }
+func queued(kv *paxoskv.Store) int { return storetest.Internals(kv).Driver.Waiters() }
 
 // putsBegun returns the number of puts started on a node.
-func putsBegun(kv *paxoskv.Store) uint64 { return paxoskv.Internals(kv).Driver.Stats.Puts.Load() }
+func putsBegun(kv *paxoskv.Store) uint64 { return storetest.Internals(kv).Driver.Stats.Puts.Load() }
 
 // useAndUnlock checks that a lock is held, and unlocks it.
 func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
@@ -52,7 +53,7 @@ func useAndUnlock(t testing.TB, kv *paxoskv.Store) func(*paxoskv.Lock, error) {
 func TestUnlockWakesOneWaiter(t *testing.T) {
 	t.Parallel()
 	const many = 100
-	ctx, kv := apptest.Context(t), startThree(t)[0]
+	ctx, kv := apptest.Context(t), storetest.StartThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
 	require.NoError(t, err)
 	all := waiters(t, ctx, kv, 0, many, useAndUnlock(t, kv))
@@ -66,7 +67,7 @@ func TestUnlockWakesOneWaiter(t *testing.T) {
 // does not prevent the detection of a self-deadlock.
 func TestWaitQueueSkipsCanceledWaiters(t *testing.T) {
 	t.Parallel()
-	ctx, kv := apptest.Context(t), startThree(t)[0]
+	ctx, kv := apptest.Context(t), storetest.StartThree(t)[0]
 	first, err := kv.Lock(ctx, "lock")
 	require.NoError(t, err)
 	why := errors.New("no more")
@@ -109,7 +110,7 @@ func TestWhileTakesNoGoroutine(t *testing.T) {
 // BenchmarkManyWaiters measures how long it takes until 300 calls on one node have had a lock, one
 // after the other.
 func BenchmarkManyWaiters(b *testing.B) {
-	ctx, kv := b.Context(), startThree(b)[0]
+	ctx, kv := b.Context(), storetest.StartThree(b)[0]
 	for b.Loop() {
 		first, err := kv.Lock(ctx, "lock")
 		require.NoError(b, err)

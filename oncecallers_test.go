@@ -12,12 +12,13 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // After an error, the next caller tries.
 func TestOnceGivesAllCallersOneResult(t *testing.T) {
 	t.Parallel()
-	ctx, stores := apptest.Context(t), startThree(t)
+	ctx, stores := apptest.Context(t), storetest.StartThree(t)
 	failed := errors.New("not today")
 	_, err := stores[0].Once(ctx, "schema", func(context.Context) (any, error) { return nil, failed })
 	require.ErrorIs(t, err, failed)

@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // soleMember is the member of a cluster of one, which other nodes join as spares.
@@ -31,7 +32,7 @@ func startSoleMember(t *testing.T, opts ...paxoskv.StartOption) soleMember {
 	const name = "member@127.0.0.1"
 	port := ports.One(t)
 	kv, err := paxoskv.Start(apptest.Context(t), name, append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"),
-		paxoskv.Silence(expect.Silence), paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", port))}, opts...)...)
+		storetest.LongSilence(), paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", port))}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = kv.Close() })
 	_, err = kv.Put(apptest.Context(t), "k", "v")
@@ -40,8 +41,8 @@ func startSoleMember(t *testing.T, opts ...paxoskv.StartOption) soleMember {
 }
 
 func (m soleMember) optionsOfSpare(opts []paxoskv.StartOption) []paxoskv.StartOption {
-	return append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.Silence(expect.Silence),
-		paxoskv.NoEPMD(), listenOnFreePort(m.t), paxoskv.Join(m.seed), paxoskv.NoBootstrap()}, opts...)
+	return append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"), storetest.LongSilence(),
+		paxoskv.NoEPMD(), storetest.ListenOnFreePort(m.t), paxoskv.Join(m.seed), paxoskv.NoBootstrap()}, opts...)
 }
 
 // admit starts a spare, which must get the member's data.
@@ -128,7 +129,7 @@ func TestStartRefusesInvalidPeerProtection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := paxoskv.Start(apptest.Context(t), "member@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"),
-				paxoskv.NoEPMD(), listenOnFreePort(t), option)
+				paxoskv.NoEPMD(), storetest.ListenOnFreePort(t), option)
 			require.ErrorIs(t, err, dist.ErrOptions)
 		})
 	}

@@ -299,7 +299,7 @@ func TestPresenceOnOneNode(t *testing.T) {
 		require.Equal(t, message, paxoskv.DecodeMessage(message))
 		expect.Eventually(t, "the watch and its relay have ended", func() bool {
 			children, _ := a.Children()
-			return paxoskv.Intents(a) == 0 && len(children) == 0
+			return storetest.Intents(a) == 0 && len(children) == 0
 		})
 	})
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // putEach puts one key per client, tied to a session so that reads cannot be served from memory.
@@ -28,7 +29,7 @@ func putEach(t testing.TB, kv *paxoskv.Store, clients int) []any {
 // BenchmarkRead measures linearizable reads of keys that may be erased, of three nodes in one
 // process. The allocations are those of all nodes.
 func BenchmarkRead(b *testing.B) {
-	stores := startThree(b)
+	stores := storetest.StartThree(b)
 	for _, clients := range []int{1, 64} {
 		keys := putEach(b, stores[0], clients)
 		b.Run(fmt.Sprint(clients), func(b *testing.B) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // putTied puts a key that is tied to the session. The key was just erased, and its tombstone may be
@@ -29,7 +30,7 @@ func putTied(t *testing.T, by *paxoskv.Store, key string, value int, session *pa
 // After a session is closed or a lock is released, the next put finds the key free on any node,
 // regardless of which nodes held and put it.
 func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
-	ctx, stores := apptest.Context(t), startFour(t)
+	ctx, stores := apptest.Context(t), storetest.StartFour(t)
 	for i := range 5 * len(stores) * len(stores) {
 		home, other := stores[i%len(stores)], stores[i/len(stores)%len(stores)]
 		key, again := fmt.Sprint("key ", i%7), fmt.Sprint("lock ", i%7)
@@ -56,7 +57,7 @@ func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
 
 // Measures the lock handover latency: go test . -run '^$' -bench NextHolder -benchtime 100x
 func BenchmarkNextHolder(b *testing.B) {
-	ctx, stores := b.Context(), startFour(b)
+	ctx, stores := b.Context(), storetest.StartFour(b)
 	for _, i := range []int{1, 3} {
 		b.Run(map[int]string{1: "member", 3: "no seat"}[i], func(b *testing.B) {
 			var took []time.Duration
@@ -90,7 +91,7 @@ func BenchmarkNextHolder(b *testing.B) {
 // The session's other keys remain, and another holder's entry is never erased.
 func TestReleaseErasesOnlyTheGivenEntry(t *testing.T) {
 	t.Parallel()
-	ctx, stores := apptest.Context(t), startThree(t)
+	ctx, stores := apptest.Context(t), storetest.StartThree(t)
 	session, err := stores[0].NewSession(ctx)
 	require.NoError(t, err)
 	one, other := putTied(t, stores[0], "one", 1, session), putTied(t, stores[0], "other", 1, session)

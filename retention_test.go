@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func liveHeapBytes() int {
@@ -29,8 +30,8 @@ func TestPersistentMemberRetainsNoValues(t *testing.T) {
 	parts.Long(t)
 	const keys, valueBytes = 128, 256 << 10
 	kv := startAlone(t, "retention@127.0.0.1", paxoskv.DataDir(t.TempDir()), paxoskv.Limits{Cache: 1},
-		paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), listenOnFreePort(t))
-	ctx, store, value := t.Context(), paxoskv.Internals(kv), make([]byte, valueBytes)
+		paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t))
+	ctx, store, value := t.Context(), storetest.Internals(kv), make([]byte, valueBytes)
 	before := liveHeapBytes()
 	step := func(name string, times int, do func(key string) error) {
 		for i := range times {

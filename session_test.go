@@ -14,6 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // A session also closes when the store stops.
@@ -83,12 +84,12 @@ func TestKillInFailedInitErasesKey(t *testing.T) {
 // start one, although it can put and get through that member.
 func TestSessionNeedsDirectQuorum(t *testing.T) {
 	t.Parallel()
-	nodes, names := newNetwork(t), nodeNames[:3]
+	nodes, names := storetest.NewNetwork(t), storetest.NodeNames[:3]
 	allowed := [][]string{{"*@127.0.0.1"}, names, names}
 	apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return nodes.tryStart(i, paxoskv.Allow(allowed[i]...))
+		return nodes.TryStart(i, paxoskv.Allow(allowed[i]...))
 	})
-	d := nodes.start(3)
+	d := nodes.Start(3)
 	_, err := d.Put(apptest.Context(t), "k", 1)
 	require.NoError(t, err)
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

@@ -31,6 +31,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 func TestStartKeepsKeysAcrossRestart(t *testing.T) {
@@ -232,7 +233,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	all := discover.Static{{Name: "tls1@127.0.0.1", Address: address(0)}, {Name: "tls2@127.0.0.1", Address: address(1)}}
 	log := new(spawn.Logs)
 	options := []paxoskv.StartOption{paxoskv.Size(2), paxoskv.Cookie("secret"), paxoskv.Discover(all), paxoskv.TLS(secure),
-		paxoskv.NoEPMD(), paxoskv.Silence(expect.Silence),
+		paxoskv.NoEPMD(), storetest.LongSilence(),
 		paxoskv.Allow("tls*@127.0.0.1, tls*@127.0.0.2\n"), paxoskv.Logger(slog.New(slog.NewTextHandler(log, nil)))}
 	stores := apptest.Stores(t, 2, func(i int) (*paxoskv.Store, error) {
 		return paxoskv.Start(apptest.Context(t), all[i].Name, append(options[:len(options):len(options)], paxoskv.Listen(all[i].Address))...)
@@ -248,7 +249,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	require.NoError(t, err, "the port is encrypted")
 	require.NoError(t, conn.Close())
 
-	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:6:6], paxoskv.Allow("*"), listenOnFreePort(t))...)
+	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:6:6], paxoskv.Allow("*"), storetest.ListenOnFreePort(t))...)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
 // textProvider writes everything that its spans receive into text.
@@ -104,7 +105,7 @@ func TestEachChangeHasSpan(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
 	spans := pathProvider{ended: make(chan string, 1000)}
-	kv := startThree(t, paxoskv.Traces(spans))[0]
+	kv := storetest.StartThree(t, paxoskv.Traces(spans))[0]
 	ctx, ok := apptest.Context(t), succeeding(t)
 	// requireSpans requires these spans since its last call. The number of requests to members
 	// varies.

@@ -3,7 +3,7 @@
 //   - expect: waits for a condition or a channel value
 //   - machinetest: a deterministic in-memory cluster of state machines
 //   - apptest: ergo nodes in the test's process, with or without the store, and clusters of them
-//   - storetest: fixtures on clusters of package paxoskvtest
+//   - storetest: clusters of nodes from paxoskv.Start, and helpers for those of paxoskvtest
 //   - cluster, agent: store nodes as OS processes
 //   - beam: Erlang and Elixir nodes that evaluate expressions
 //   - erlclient: such nodes beside a cluster, with or without the Erlang client

@@ -1,5 +1,6 @@
-// Package storetest has the fixtures that the tests of the Go API share with those of the
-// gen_server requests.
+// Package storetest has the fixtures for the tests of the Go API and of the gen_server requests:
+// clusters of nodes from paxoskv.Start, helpers for those of package paxoskvtest, and access to
+// what package paxoskv does not export.
 package storetest
 
 import (
