@@ -1,8 +1,6 @@
 package paxoskv_test
 
 import (
-	"fmt"
-	"os"
 	"testing"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
@@ -11,12 +9,4 @@ import (
 
 // TestMain gives the nodes of these tests an EPMD port of their own. Nothing listens there between
 // tests, so an ephemeral port could be given to another program.
-func TestMain(m *testing.M) {
-	port, release, err := ports.Reserve()
-	if err != nil {
-		panic(err)
-	}
-	defer release()
-	os.Setenv(epmd.PortEnv, fmt.Sprint(port))
-	m.Run()
-}
+func TestMain(m *testing.M) { ports.RunWithPort(m, epmd.PortEnv) }

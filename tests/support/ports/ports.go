@@ -65,6 +65,17 @@ func Reserve() (port uint16, release func() error, err error) {
 	return uint16(free[0]), file.Close, nil
 }
 
+// RunWithPort runs the tests of a TestMain with a reserved port in an environment variable.
+func RunWithPort(m *testing.M, variable string) {
+	port, release, err := Reserve()
+	if err != nil {
+		panic(err)
+	}
+	defer release()
+	os.Setenv(variable, fmt.Sprint(port))
+	m.Run()
+}
+
 // reserveGroup returns the ports of a free group, and the locked file that reserves them.
 func reserveGroup(count int) ([]int, *os.File, error) {
 	nextGroup.Lock()
