@@ -132,6 +132,7 @@ func (f *footprint) entities(stop, setAlarm bool) func(int) error {
 	kind := entity.Kind{Name: "accounts", Actor: &savingEntity{stops: stop, setsAlarm: setAlarm}, Idle: time.Hour}
 	require.NoError(f, f.host(kind))
 	return func(i int) error {
+		// apptest.Context would stay in memory, and count toward the footprint.
 		ctx, cancel := context.WithTimeout(context.Background(), expect.Timeout)
 		defer cancel()
 		return kind.Call(ctx, f.Node(i%footprintMembers), sixteenBytes(i), []byte(sixteenBytes(i)), nil)

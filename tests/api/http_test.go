@@ -109,8 +109,7 @@ func TestStatusPageServesAssetsStateAndKeys(t *testing.T) {
 		require.Contains(t, r.Header.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';")
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), expect.Timeout)
-	defer cancel()
+	ctx := apptest.Context(t)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, site.URL+"/live", nil)
 	require.NoError(t, err)
 	r, err := http.DefaultClient.Do(request)

@@ -55,7 +55,9 @@ func TestKeyIsFreeOnAllNodesAfterRelease(t *testing.T) {
 	}
 }
 
-// Measures the lock handover latency: go test ./tests/api -run '^$' -bench NextHolder -benchtime 100x
+// Measures the lock handover latency:
+//
+//	go test ./tests/api -run '^$' -bench NextHolder -benchtime 100x
 func BenchmarkNextHolder(b *testing.B) {
 	ctx, stores := b.Context(), storetest.StartFour(b)
 	for _, i := range []int{1, 3} {

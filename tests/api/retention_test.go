@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"context"
 	"fmt"
 	"runtime"
 	"testing"
@@ -31,7 +30,7 @@ func TestPersistentMemberRetainsNoValues(t *testing.T) {
 	const keys, valueBytes = 128, 256 << 10
 	kv := startAlone(t, "retention@127.0.0.1", paxoskv.DataDir(t.TempDir()), paxoskv.Limits{Cache: 1},
 		paxoskv.EmptiableBuckets("jobs"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t))
-	ctx, store, value := t.Context(), storetest.Internals(kv), make([]byte, valueBytes)
+	ctx, store, value := apptest.Context(t), storetest.Internals(kv), make([]byte, valueBytes)
 	before := liveHeapBytes()
 	step := func(name string, times int, do func(key string) error) {
 		for i := range times {
@@ -47,8 +46,6 @@ func TestPersistentMemberRetainsNoValues(t *testing.T) {
 	_, err := store.Node().Spawn("", gen.ProcessOptions{}, apptest.Supervisor(kind.Host()))
 	require.NoError(t, err)
 	step("stopped entities", keys, func(id string) error {
-		ctx, cancel := context.WithTimeout(ctx, expect.Timeout)
-		defer cancel()
 		return kind.Call(ctx, store.Node(), id, value, nil)
 	})
 	step("held locks", keys, func(key string) error {

@@ -105,7 +105,9 @@ func TestSessionUsesLittleMemory(t *testing.T) {
 	require.Less(t, heap+stack, 10_000.0, "bytes for each: %v of heap, and a stack of %v", heap, stack)
 }
 
-// Measures the memory per session: go test ./tests/api -run '^$' -bench Sessions -benchtime 20000x
+// Measures the memory per session:
+//
+//	go test ./tests/api -run '^$' -bench Sessions -benchtime 20000x
 func BenchmarkSessions(b *testing.B) {
 	heap, stack, sys := memoryOfSessions(b, b.N)
 	b.ReportMetric(heap, "heap-B/session")
