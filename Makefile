@@ -38,7 +38,7 @@ help: ## this list
 # CPUs. With GOGC and one thread the compiler takes a quarter less CPU time, and up to half a
 # gigabyte. go test -exec 'time -f "%U %S %C"' shows the CPU time of each package, and
 # -debug-actiongraph=FILE what is built for it.
-QUICK = . ./entity ./internal/node/disk ./internal/node/disk/seglog ./internal/paxos/...
+QUICK = ./tests/api ./entity . ./internal/node/disk ./internal/node/disk/seglog ./internal/paxos/...
 test: ## the tests that take less than two minutes together; needs Go alone
 	PAXOSKV_QUICK=1 GOGC=800 $(GOTEST) -count=1 -toolexec='env GOMAXPROCS=1' -vet=off -ldflags=-w -p 8 -parallel 8 -timeout 10m $(QUICK)
 	@echo 'Left out: what takes long (make check), and what needs more than Go (.ci/run). See docs/internals/testing.md.'
@@ -85,7 +85,7 @@ check-busy:
 
 # Each package may have two busy threads. With more packages at once, a call can exceed its default
 # timeout on a slow machine.
-WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node . ./internal/serve/web ./tests/stock ./...))
+WAITING = $(filter-out $(BUSY) $(SEARCHES) ./tests/mutants $(EXCEPT),$(call directories,./cmd/node ./tests/api ./internal/serve/web ./tests/stock ./...))
 check-waiting:
 	@test -n '$(firstword $(WAITING))' || { echo 'go list found no packages'; exit 1; }
 	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 3 -parallel 6 -timeout 30m -skip '$(SKIP)' $(WAITING)
@@ -94,7 +94,7 @@ check-rest: # check-timed, without what the steps vet, test and chaos-short of C
 	$(MAKE) check-timed SKIP='$(SKIP)|^TestPersistentClusterIsCorrectUnderFaults' EXCEPT='./tests/layout $(ALL_QUICK)'
 
 # The packages whose goroutines share memory.
-SHARING = ./cmd/node ./internal/store/bucket ./internal/node/disk ./internal/node/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/node/driver ./internal/serve/cleanstop ./internal/store/txn ./internal/store/coord ./internal/node/clocks ./internal/node/peers ./internal/serve/report . ./app ./sup ./entity ./pauseuntil \
+SHARING = ./cmd/node ./internal/store/bucket ./internal/node/disk ./internal/node/disk/seglog ./paxoskvtest ./tests/nodes ./dist ./internal/node/driver ./internal/serve/cleanstop ./internal/store/txn ./internal/store/coord ./internal/node/clocks ./internal/node/peers ./internal/serve/report ./tests/api . ./app ./sup ./entity ./pauseuntil \
 	./actors/... ./internal/entities/hosting ./internal/entities/hosting/fenced ./dist/epmd ./discover ./cmd/node/... ./internal/serve/web/...
 # ergo's package node clears an exiting process while its other goroutines read it: see "Known races
 # in ergo" in docs/internals/testing.md. The flag is in GOFLAGS so that the programs that tests
