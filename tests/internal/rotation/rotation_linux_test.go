@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	sampleParts = "all_parts=(go.mod)\npart code '*.go'\npart manual docs\n"
+	sampleParts = "all_parts=(go.mod)\npart code '*.go'\npart manual manual\n"
 	period      = 4
 	day         = 24 * time.Hour
 )
@@ -39,7 +39,7 @@ func newRepository(t *testing.T) *repository {
 	r.write(".ci/rotation", string(script))
 	r.write(".ci/rotating-parts", sampleParts)
 	r.run("git", "init", "-b", "main")
-	r.commit("go.mod", "a/a.go", "docs/page.md")
+	r.commit("go.mod", "a/a.go", "manual/page.txt")
 	r.now = r.now.Add(2 * day)
 	return r
 }
@@ -107,11 +107,11 @@ func TestChangeOfBranchBeginsAtMergeBase(t *testing.T) {
 
 func TestChangeIncludesUncommittedAndMovedFiles(t *testing.T) {
 	r := newRepository(t)
-	r.run("git", "mv", "docs/page.md", "page.md")
+	r.run("git", "mv", "manual/page.txt", "page.txt")
 	r.commit()
 	r.write("a/a.go", "edited")
 	r.write("b/new.go", "added")
-	require.ElementsMatch(t, []string{"docs/page.md", "page.md", "a/a.go", "b/new.go"}, r.changed())
+	require.ElementsMatch(t, []string{"manual/page.txt", "page.txt", "a/a.go", "b/new.go"}, r.changed())
 	require.ElementsMatch(t, []string{"a/a.go", "b/new.go"}, r.changed("*.go"))
 }
 
