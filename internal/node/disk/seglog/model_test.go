@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,6 +23,9 @@ import (
 )
 
 var modelSeeds = flag.Uint64("model.seeds", 200, "the number of seeds of TestModelWithMoreSeeds")
+
+// A seed allocates much and retains little, so fewer collections save a quarter of the CPU time.
+func init() { debug.SetGCPercent(800) }
 
 const quickSeeds, stepsPerSeed = 45, 300
 
