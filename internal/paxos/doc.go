@@ -4,9 +4,9 @@
 // one Paxos instance, lists the members that vote.
 //
 // The subpackages acceptor, proposer and membership implement the roles, and machine combines them
-// into one node. transfer copies records between nodes, and capacity accounts for their size.
-// observer adds what follows the entries: watches (watch), the confirmations of holders (confirm)
-// and the turns of lock waiters (lockqueue).
+// into one node. ties detects that the owner of an entry is gone, transfer copies records between
+// nodes, and capacity accounts for their size. observer adds what follows the entries: watches
+// (watch), the confirmations of holders (confirm) and the turns of lock waiters (lockqueue).
 //
 // All are deterministic state machines without I/O: they take messages and observations as inputs,
 // and append messages, results, writes and timers to an Output. The model checker, the simulator

@@ -76,7 +76,7 @@ func (a *nodes) initial(i int, first *paxos.Config) int {
 		a.introduce(i)
 	}
 	for b := 1; b <= a.run.Ballots; b++ {
-		r.Acceptor.NodeUp(tieNode(b), 1)
+		r.Acceptor.Ties.NodeUp(tieNode(b), 1)
 	}
 	if slices.Contains(first.Members(), nodeID(i)) {
 		a.deliver(r, paxos.Envelope{To: nodeID(i), Cluster: 1, Epoch: 1, Body: paxos.ConfigChosen{Config: first}})
@@ -259,10 +259,10 @@ func (a *nodes) fastPrepare(id, b int, c *class, down bool) stepped {
 			tied = held.Ties[0].Node // a swap keeps the ties
 		}
 		if down {
-			r.Acceptor.NodeDown(tied)
+			r.Acceptor.Ties.NodeDown(tied)
 		}
 		reply := a.request(r, 0, 1, proposerID(b), m)
-		r.Acceptor.NodeUp(tied, 1)
+		r.Acceptor.Ties.NodeUp(tied, 1)
 		s := stepped{to: uint32(a.intern(0, r))}
 		switch p := reply.(type) {
 		case paxos.Accepted:

@@ -30,7 +30,7 @@ var layers = slices.Concat(
 	within("internal/node", "driver", "clocks", "tracing", "peers", "disk", "disk/seglog", "disk/packfs",
 		"disk/tree", "disk/vfs", "disk/fault", "disk/seal", "codec", "memory"),
 	within("internal/paxos", "observer", "lockqueue", "confirm", "watch", "machine", "membership",
-		"transfer", "proposer", "acceptor", "capacity", "."),
+		"transfer", "proposer", "acceptor", "ties", "capacity", "."),
 	[]string{"discover", "dist", "pauseuntil"},
 	within("internal/base", "containers", "cookie", "mtls", "neterr", "sleep", "progname", "typed",
 		"status", "ergoext"),

@@ -87,16 +87,16 @@ var restarted = []fault{
 // connected.
 var met = []fault{
 	{"nodes not met counted as down at once",
-		one("ties.go", "		case !g.inStartupGrace(d.Node):\n", "		default:\n"),
+		one("ties.go", "		case !t.inStartupGrace(d.Node):\n", "		default:\n"),
 		own("TestStartupGraceDelaysSuspicion"), "Error Trace"},
 	{"nodes not met counted as down too soon",
 		one("configround.go", "		m.graceEnd = now + m.timing.StartupGrace\n", "		m.graceEnd = now + m.timing.StartupGrace/4\n"),
 		own("TestStartupGraceDelaysSuspicion"), "Error Trace"},
 	{"a life that was wiped meets nobody anew",
-		one("lookup.go", "= a.ties.nodes, a.ties.everConnected, ", "= a.ties.nodes, nil, "),
+		one("lookup.go", "	next.Ties = a.Ties.Wiped(out)\n", "	next.Ties = a.Ties.Wiped(out)\n	next.Ties.EndStartupGrace()\n"),
 		own("TestStartupGraceOutlastsWipe"), "Not equal"},
 	{"nodes not met that are waited for without end",
-		one("configround.go", "		m.acceptor.EndStartupGrace()\n", ""),
+		one("configround.go", "		m.acceptor.Ties.EndStartupGrace()\n", ""),
 		own("TestStartupGraceDelaysSuspicion"), "Error Trace"},
 }
 

@@ -21,7 +21,7 @@ const root = "../.."
 
 var core = []string{"internal/paxos", "internal/paxos/machine", "internal/paxos/acceptor", "internal/paxos/proposer", "internal/paxos/membership",
 	"internal/paxos/watch", "internal/paxos/confirm", "internal/paxos/lockqueue", "internal/paxos/observer", "internal/paxos/transfer",
-	"internal/paxos/capacity"}
+	"internal/paxos/capacity", "internal/paxos/ties"}
 
 // where is the folder of the core that has a file which holds some text.
 func where(files, text string) (folder string, err error) {

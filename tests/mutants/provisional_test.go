@@ -55,6 +55,6 @@ var provisional = []fault{
 		one("inventory.go", "s.open.get(at).latest()", "s.open.get(at).held.Entry"),
 		own("TestInventoriesListUncommittedEntry"), "Error Trace"},
 	{"a provisional vote whose ties are not watched",
-		one(provisionalAcceptor, "		a.ties.watch(r.key, v.Entry, out)\n", ""),
+		one(provisionalAcceptor, "		a.Ties.Watch(r.key, v.Entry, out)\n", ""),
 		own("TestUncommittedEntryEndsWithItsTie"), "Error Trace"},
 }

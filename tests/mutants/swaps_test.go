@@ -36,7 +36,7 @@ var tenures = []fault{
 		one("swap.go", " && paxos.Deadline(next) >= paxos.Deadline(old)", ""),
 		seeds("renewals"), "seed "},
 	{"a renewal that erases the keys tied to the entry",
-		one("ties.go", "e.Supersedes(g.Rev)", "g.Rev.Less(e.Rev)"),
+		one("ties.go", "e.Supersedes(d.Rev)", "d.Rev.Less(e.Rev)"),
 		seeds("swaps"), "gone, it says, and it is not"},
 	{"a renewal of which the holder is notified as a loss",
 		one("tracker.go", "l.Entry.Supersedes(o.Rev)", "o.Rev.Less(l.Entry.Rev)"),

@@ -153,7 +153,7 @@ var rounds = []fault{
 	{"a fast put that replaces what only its own node suspects", one("fast.go", ", Suspects: suspects}", "}"),
 		search("fast-3"), "VIOLATION: tie"},
 	{"a member that votes for a fast put, though it does not suspect what that replaces",
-		one("acceptor.go", " && a.ties.worst(now, r.held.Entry.Ties) != paxos.Holds\n", "\n"),
+		one("acceptor.go", " && a.Ties.Worst(now, r.held.Entry.Ties) != paxos.Holds\n", "\n"),
 		search("fast-3"), "VIOLATION: tie"},
 	{"a member that suspects another entry than the one replaced",
 		one("acceptor.go", " && r.held.Entry.Rev == m.Entry.Prev", ""),

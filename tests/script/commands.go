@@ -231,7 +231,7 @@ func (l *interpreter) tie(n *node, s string) (paxos.Tie, error) {
 // gone notifies a node of the exit of a process that some node monitors.
 func (l *interpreter) gone(n *node, w []string) error {
 	for _, o := range l.All() {
-		for _, g := range o.Acceptor.Watched() {
+		for _, g := range o.Acceptor.Ties.Monitored() {
 			if g.Subject == w[0] {
 				l.Input(n, func(out *paxos.Output) { n.Gone(l.Time(n), []paxos.Tie{g}, out) })
 				return nil

@@ -247,7 +247,7 @@ func (l *interpreter) cluster() {
 func (l *interpreter) watches() {
 	for _, n := range l.All() {
 		pids := ""
-		for _, g := range n.Acceptor.Watched() {
+		for _, g := range n.Acceptor.Ties.Monitored() {
 			pids += " " + g.Subject
 		}
 		l.printf("%s:%s", nodeName(n.id), pids)

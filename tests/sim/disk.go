@@ -117,7 +117,7 @@ func (l *incarnation) load(first bool) {
 	l.loadLostState()
 	l.loadCapabilities()
 	l.writes = append(l.writes, l.disk.writes...)
-	for _, g := range l.n.Acceptor.Watched() {
+	for _, g := range l.n.Acceptor.Ties.Monitored() {
 		l.onMonitorChange(paxos.MonitorChange{Tie: g})
 	}
 	cfg := l.n.Member.Config()

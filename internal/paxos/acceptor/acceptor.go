@@ -6,27 +6,27 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
+	"github.com/paxoskv/paxoskv/internal/paxos/ties"
 )
 
-// Acceptor stores one node's promises and votes for all keys, and tracks the ties of their entries.
-// It does not check epochs: machine.Replica passes it only messages of the current epoch, and only
-// while the member may vote.
+// Acceptor stores one node's promises and votes for all keys. It does not check epochs:
+// machine.Replica passes it only messages of the current epoch, and only while the member may vote.
 //
 // Invariant: a reply is output only after the state that it reports has been set, in the same step.
 type Acceptor struct {
+	// Ties watches the ties of the accepted entries, and has their states for the replies.
+	Ties ties.Tracker
+
 	self paxos.NodeID
 	// slots are allocated on demand.
 	slots [paxos.Slots]*slot
 	// records has the records of all slots, indexed by slot modulo groups, and allocated on demand.
 	records [groups]*records
 	open    openRecords
-	ties    ties
 	stubs   stubs
 	usage   capacity.Usage
 	// liveKeys has the number of live entries of each bucket that has any, by its prefix.
 	liveKeys containers.Map[paxos.Key, *int]
-	// pendingErasures is drained by TakeErasures.
-	pendingErasures []Erasure
 	// tombstones lists the records whose entry is a tombstone, and promises those without an entry:
 	// see garbage.go.
 	tombstones, promises recordList
@@ -62,16 +62,14 @@ type Acceptor struct {
 	// minimum promise for every key: see PromiseBelow.
 	reserved      uint64
 	promisedBelow paxos.Ballot
-	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
-	suspicion int64
 	// last caches the latest key lookup, because a step looks up its key several times.
 	last location
 }
 
 // NewAcceptor returns an empty acceptor for the member self.
 func NewAcceptor(self paxos.NodeID) *Acceptor {
-	return &Acceptor{self: self, ties: newTies(self.Name), counter: new(paxos.Counter), stubs: stubs{inlineBytes: paxos.DefaultTiming.InlineBytes},
-		dictionary: newDictionary(), suspicion: paxos.MaxSuspicion, maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
+	return &Acceptor{self: self, Ties: ties.MakeTracker(self.Name), counter: new(paxos.Counter), stubs: stubs{inlineBytes: paxos.DefaultTiming.InlineBytes},
+		dictionary: newDictionary(), maxRecent: max(paxos.DefaultTiming.OpenRecords, 0)}
 }
 
 // Step handles a message of the epoch of cfg, and outputs the reply. now is in milliseconds since
@@ -87,10 +85,10 @@ func (a *Acceptor) Step(now int64, cfg *paxos.Config, from paxos.NodeID, m paxos
 	case paxos.Query:
 		reply = a.Answer(now, cfg, m)
 	case paxos.Inspect:
-		reply = paxos.Inspected{Key: m.Key, Round: m.Round, Tie: a.ties.worst(now, m.Ties)}
-		a.recordSuspicions(now, m.Ties, m.Round)
+		reply = paxos.Inspected{Key: m.Key, Round: m.Round, Tie: a.Ties.Worst(now, m.Ties)}
+		a.Ties.RecordSuspicions(now, m.Ties, m.Round)
 	case paxos.Heartbeat:
-		reply = paxos.HeartbeatReply{ID: m.ID, Tie: a.ties.worst(now, m.Ties)}
+		reply = paxos.HeartbeatReply{ID: m.ID, Tie: a.Ties.Worst(now, m.Ties)}
 	case paxos.RangeRequest:
 		reply = a.Range(m)
 	case paxos.CountRequest:
@@ -140,10 +138,10 @@ func (a *Acceptor) Promise(now int64, cfg *paxos.Config, key paxos.Key, b paxos.
 	vote := a.report(now, cfg, a.read(key))
 	vote.Entry = a.WholeOrStub(key, vote.Entry)
 	if vote.Tie == paxos.Suspect {
-		a.recordSuspicions(now, vote.Entry.Ties, vote.Entry.Rev.Counter)
+		a.Ties.RecordSuspicions(now, vote.Entry.Ties, vote.Entry.Rev.Counter)
 	}
 	if v := vote.Provisional; v != nil && v.Tie == paxos.Suspect {
-		a.recordSuspicions(now, v.Entry.Ties, v.Entry.Rev.Counter)
+		a.Ties.RecordSuspicions(now, v.Entry.Ties, v.Entry.Rev.Counter)
 	}
 	return paxos.Promise{Key: key, Ballot: b, Vote: vote, Collected: a.locate(key).slot.collected}
 }
@@ -189,22 +187,27 @@ func (a *Acceptor) canVoteFast(now int64, m paxos.Prepare) bool {
 		return false
 	case r != nil && m.Over.Less(r.held.Ballot):
 		return false
-	case m.Entry.Lineage != nil && r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Gone:
+	case m.Entry.Lineage != nil && r != nil && r.held.Entry.Live() && a.Ties.Worst(now, r.held.Entry.Ties) == paxos.Gone:
 		return false
-	case m.Suspects && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.suspicion: // outside the suspicion window
+	case m.Suspects && now-int64(m.Entry.Rev.Counter/paxos.Micro) > a.Ties.Window(): // outside the suspicion window
 		return false
 	case m.Suspects:
 		if r != nil && r.held.Entry.Live() {
-			a.recordSuspicions(now, r.held.Entry.Ties, r.held.Entry.Rev.Counter)
+			a.Ties.RecordSuspicions(now, r.held.Entry.Ties, r.held.Entry.Rev.Counter)
 		}
-		return r != nil && r.held.Entry.Live() && r.held.Entry.Rev == m.Entry.Prev && a.ties.worst(now, r.held.Entry.Ties) != paxos.Holds
+		return r != nil && r.held.Entry.Live() && r.held.Entry.Rev == m.Entry.Prev && a.Ties.Worst(now, r.held.Entry.Ties) != paxos.Holds
 	}
 	return !m.Entry.Prev.IsZero() || !m.Entry.After.Less(a.locate(m.Key).slot.collected)
 }
 
-// SetSuspicion sets the suspicion window: for how many milliseconds another member's suspicion may
-// be combined with this one's.
-func (a *Acceptor) SetSuspicion(ms int64) { a.suspicion = ms }
+// PeerDown records that the connection to a node is lost, drops the node's long polls, and restarts
+// the sweep to find the ties that are now suspect.
+func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
+	a.changes.polls.removeNode(name)
+	a.Ties.NodeDown(name)
+	a.Ties.RestartSweep()
+	a.Ties.Sweep(now, a, out)
+}
 
 // AdoptCollected raises the slot's collected ballot to the one in another acceptor's promise.
 // Otherwise this node's fast puts would get no votes until the next collect in the slot.
@@ -234,11 +237,11 @@ func (a *Acceptor) setHeld(r *record, h paxos.Held, out *paxos.Output) {
 	if h.Entry == nil || !r.provisional.IsAt(h.Entry.Rev) { // otherwise it is logged and watched already
 		a.changes.add(key, h.Entry)
 		if h.Entry != nil && len(h.Entry.Ties) > 0 { // before unwatching the old ties, because the entries may share some
-			a.ties.watch(key, h.Entry, out)
+			a.Ties.Watch(key, h.Entry, out)
 		}
 	}
 	if old != nil && len(old.Ties) > 0 {
-		a.ties.unwatch(key, old, r, out)
+		a.Ties.Unwatch(key, old, out, r.held.Entry, r.provisional.Proposed())
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 func TestStartupGraceOutlastsWipe(t *testing.T) {
 	a := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1})
 	tie := paxos.Tie{Kind: paxos.TieNode, Node: "holder", Creation: 1}
-	a.BeginStartupGrace()
-	require.Equal(t, paxos.Holds, a.TieState(0, tie))
+	a.Ties.BeginStartupGrace()
+	require.Equal(t, paxos.Holds, a.Ties.State(0, tie))
 	a.Wipe(new(paxos.Output))
-	require.Equal(t, paxos.Holds, a.TieState(0, tie))
-	a.EndStartupGrace()
-	require.Equal(t, paxos.Suspect, a.TieState(0, tie))
+	require.Equal(t, paxos.Holds, a.Ties.State(0, tie))
+	a.Ties.EndStartupGrace()
+	require.Equal(t, paxos.Suspect, a.Ties.State(0, tie))
 }

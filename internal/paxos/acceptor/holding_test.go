@@ -11,18 +11,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
-// A node restarts, and a key is tied to its new incarnation while an acceptor is still connected to
-// the old one. That must not count as the exit of a process of the new incarnation.
-func TestConnectionToEarlierIncarnationOnlySuspectsTie(t *testing.T) {
-	g := newTies("a")
-	g.nodes["a"], g.nodes["b"] = 5, 1
-	later := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "b", Creation: 2}
-	require.Equal(t, paxos.Suspect, g.state(0, later))
-	g.nodes["b"] = 2
-	require.Equal(t, paxos.Holds, g.state(0, later))
-	require.Equal(t, paxos.Gone, g.state(0, paxos.Tie{Kind: paxos.TieNode, Node: "a", Creation: 4}))
-}
-
 // A Chosen may arrive before its Accept.
 func TestChosenBeforeAcceptIsLearned(t *testing.T) {
 	self := paxos.NodeID{Name: "a", Incarnation: 1}
@@ -57,8 +45,8 @@ func TestFastPutOfNewMemberGetsNoVoteAboveCollected(t *testing.T) {
 		"no vote; c takes over what was collected, and its next fast put gets the vote")
 }
 
-// The maps of a member shrink again after a flood of keys that are tied to processes.
-func TestTieMapsShrinkAfterFlood(t *testing.T) {
+// The tables of a member shrink again after a flood of keys that are tied to processes.
+func TestTablesShrinkAfterFlood(t *testing.T) {
 	parts.Long(t)
 	a, out := NewAcceptor(paxos.NodeID{Name: "a", Incarnation: 1}), &paxos.Output{}
 	ties := []paxos.Tie{{Kind: paxos.TieKey, Subject: "other"}}
@@ -74,7 +62,7 @@ func TestTieMapsShrinkAfterFlood(t *testing.T) {
 		change(paxos.Key(fmt.Sprint(i)), &paxos.Entry{Tombstone: true})
 	}
 	require.Len(t, a.tombstones.all, flood-1)
-	a.MarkGone(ties[0])
+	a.Ties.MarkGone(ties[0])
 	var left []paxos.Key
 	for i := range flood {
 		if key := paxos.Key(fmt.Sprint(i)); i%10_000 == 9_999 {
@@ -84,12 +72,8 @@ func TestTieMapsShrinkAfterFlood(t *testing.T) {
 			out.Reset()
 		}
 	}
-	for _, most := range []int{cap(a.tombstones.all), a.ties.byKey.Cap(), a.ties.watched.get(ties[0]).keys.many.Cap()} {
-		require.LessOrEqual(t, most, containers.MinCapacity)
-	}
-	for i := range a.ties.watched.parts {
-		require.LessOrEqual(t, a.ties.watched.parts[i].Cap(), containers.MinCapacity)
-	}
+	require.LessOrEqual(t, cap(a.tombstones.all), containers.MinCapacity)
+	require.Equal(t, 3, a.Ties.Len(), "the ties of the last key")
 	require.Equal(t, len(left), a.Len())
 	for _, key := range left {
 		require.Equal(t, key, a.read(key).key)

@@ -142,7 +142,7 @@ func (a *Acceptor) drop(key paxos.Key, out *paxos.Output) {
 	e := r.held.Entry
 	if e.Live() {
 		a.intents.Delete(key)
-		a.ties.unwatch(key, e, nil, out)
+		a.Ties.Unwatch(key, e, out)
 	}
 	a.last.in.remove(key, a.last.hash)
 	a.removeFromIndex(key, a.last.hash)
@@ -190,21 +190,17 @@ func (a *Acceptor) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 // HasLiveEntry reports whether the acceptor stores a live entry for key whose ties all hold.
 func (a *Acceptor) HasLiveEntry(now int64, key paxos.Key) bool {
 	r := a.read(key)
-	return r != nil && r.held.Entry.Live() && a.ties.worst(now, r.held.Entry.Ties) == paxos.Holds
+	return r != nil && r.held.Entry.Live() && a.Ties.Worst(now, r.held.Entry.Ties) == paxos.Holds
 }
 
 // Wipe deletes every record, floor and watched tie.
 func (a *Acceptor) Wipe(out *paxos.Output) { a.change(paxos.Write{Kind: paxos.WriteWipe}, out) }
 
 func (a *Acceptor) wipe(out *paxos.Output) {
-	for _, g := range a.Watched() {
-		out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: g, Off: true})
-	}
 	next := NewAcceptor(a.self)
-	next.counter, next.suspicion, next.changes = a.counter, a.suspicion, a.changes.restarted()
+	next.Ties = a.Ties.Wiped(out)
+	next.counter, next.changes = a.counter, a.changes.restarted()
 	next.maxRecent, next.applied = a.maxRecent, a.applied
-	next.ties.nodes, next.ties.everConnected, next.ties.ahead = a.ties.nodes, a.ties.everConnected, a.ties.ahead
-	next.ties.heard = a.ties.heard // a handover may have begun
 	a.stubs.wipe()
 	next.stubs = a.stubs
 	*a = *next
@@ -223,7 +219,7 @@ func (a *Acceptor) Len() int {
 
 // Held returns the numbers of records with an entry, of tombstones among them, and of watched ties.
 func (a *Acceptor) Held() (records, tombstones, ties int) {
-	return a.Len() - len(a.promises.all), len(a.tombstones.all), a.ties.watched.n
+	return a.Len() - len(a.promises.all), len(a.tombstones.all), a.Ties.Len()
 }
 
 // Applied returns the number of writes that this incarnation has applied. The records are the same

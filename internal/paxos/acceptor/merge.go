@@ -1,7 +1,6 @@
 package acceptor
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -176,18 +175,13 @@ type Snapshot struct {
 
 // Snapshot returns the snapshot of one slot. Later steps of a do not change the result.
 func (a *Acceptor) Snapshot(slot int) Snapshot {
-	s := Snapshot{State: a.State(slot), DroppedPromises: a.droppedPromises, Nodes: maps.Clone(a.ties.nodes)}
+	s := Snapshot{State: a.State(slot), DroppedPromises: a.droppedPromises}
 	s.State.Floor, s.State.Reserved = a.slot(slot).floor, a.promisedBelow.Counter
 	for i := range s.State.Records {
 		r := &s.State.Records[i]
 		r.Held.Entry = a.WholeOrStub(r.Key, r.Held.Entry)
 	}
-	for g, w := range a.ties.watched.all() {
-		if w.gone {
-			s.Gone = append(s.Gone, g)
-		}
-	}
-	slices.SortFunc(s.Gone, paxos.Tie.Compare)
+	s.Nodes, s.Gone = a.Ties.Snapshot()
 	return s
 }
 
@@ -199,8 +193,7 @@ func (a *Acceptor) Restore(s Snapshot) {
 	a.tombstones, a.promises, a.droppedPromises = recordList{}, recordList{}, s.DroppedPromises
 	a.uncommitted = containers.Map[paxos.Key, uint32]{}
 	a.stubs.damage = damage{}
-	a.ties = newTies(a.self.Name)
-	maps.Copy(a.ties.nodes, s.Nodes)
+	a.Ties.RestoreNodes(s.Nodes)
 	a.slots[s.State.Slot] = &slot{floor: s.State.Floor, collected: s.State.Collected}
 	a.promisedBelow = paxos.Ballot{Counter: s.State.Reserved}
 	a.digest, a.promiseBound = paxos.Digest{}, s.State.Reserved
@@ -210,9 +203,5 @@ func (a *Acceptor) Restore(s Snapshot) {
 		a.apply(paxos.Write{Kind: paxos.WriteRecord, Record: kr}, &out)
 		a.apply(paxos.Write{Kind: paxos.WriteProvisional, Record: kr}, &out)
 	}
-	for _, g := range s.Gone {
-		if w := a.ties.watched.get(g); w != nil {
-			a.ties.watched.markGone(w)
-		}
-	}
+	a.Ties.RestoreGone(s.Gone)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/ties"
 )
 
 // A record has at most one provisional vote, whose ballot is above that of its vote. It may belong
@@ -66,13 +67,13 @@ func (a *Acceptor) setProvisional(r *record, v *paxos.ProvisionalVote, out *paxo
 		a.enlistPromise(r)
 		a.uncommitted.Set(r.key, a.sweeps)
 		a.changes.add(r.key, v.Entry)
-		a.ties.watch(r.key, v.Entry, out)
+		a.Ties.Watch(r.key, v.Entry, out)
 		return
 	}
 	a.uncommitted.Delete(r.key)
 	if old != nil && (r.held.Entry == nil || old.Rev != r.held.Entry.Rev) {
 		a.changes.add(r.key, r.held.Entry) // so that watches forget the rev that was never chosen
-		a.ties.unwatch(r.key, old, r, out)
+		a.Ties.Unwatch(r.key, old, out, r.held.Entry)
 	}
 }
 
@@ -82,7 +83,7 @@ func (a *Acceptor) reportProvisional(now int64, r *record) *paxos.ProvisionalVot
 		return nil
 	}
 	v := *r.provisional
-	v.Tie = a.ties.worst(now, v.Entry.Ties)
+	v.Tie = a.Ties.Worst(now, v.Entry.Ties)
 	return &v
 }
 
@@ -94,22 +95,11 @@ func (r *record) latest() *paxos.Entry {
 	return r.held.Entry
 }
 
-// tiedTo returns the entry of the record's vote if it has the tie, or else that of its provisional
-// vote, or nil.
-func (r *record) tiedTo(d paxos.Tie) *paxos.Entry {
-	for _, e := range [...]*paxos.Entry{r.held.Entry, r.provisional.Proposed()} {
-		if e.Live() && slices.Contains(e.Ties, d) {
-			return e
-		}
-	}
-	return nil
-}
-
 // TiedEntry returns an entry with a tie that the acceptor has accepted for key, provisionally or
 // not, or nil.
 func (a *Acceptor) TiedEntry(key paxos.Key, d paxos.Tie) *paxos.Entry {
 	if r := a.read(key); r != nil {
-		return r.tiedTo(d)
+		return ties.FirstWith(d, r.held.Entry, r.provisional.Proposed())
 	}
 	return nil
 }

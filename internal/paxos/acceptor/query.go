@@ -13,7 +13,7 @@ func (a *Acceptor) report(now int64, cfg *paxos.Config, r *record) paxos.Vote {
 	v := paxos.Vote{Ballot: r.held.Ballot, Entry: r.held.Entry, Own: isOwn(cfg, r.held)}
 	v.Provisional = a.reportProvisional(now, r)
 	if v.Entry.Live() {
-		v.Tie = a.ties.worst(now, v.Entry.Ties)
+		v.Tie = a.Ties.Worst(now, v.Entry.Ties)
 	}
 	return v
 }

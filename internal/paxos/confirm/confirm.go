@@ -263,7 +263,7 @@ func (t *Tracker) confirmers(now int64, ms []paxos.NodeID, g *group, up []paxos.
 		m := seat.Node
 		switch c := g.member(m); {
 		case !g.remote && m.Name == t.node.ProposerID().Name:
-			if t.node.Acceptor.Creation(m.Name) == g.node.Creation && !t.node.Member.AwaitsFirstMember() {
+			if t.node.Acceptor.Ties.Creation(m.Name) == g.node.Creation && !t.node.Member.AwaitsFirstMember() {
 				ms = append(ms, m)
 			}
 		case !g.remote && (now >= c.until || !slices.Contains(up, m)):

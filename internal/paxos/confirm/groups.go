@@ -85,7 +85,7 @@ func (t *Tracker) needsOf(o *follower, ties []paxos.Tie) (n needs) {
 		case g.Node != name:
 			n.elsewhere = true
 		case g.Creation == 0:
-			n.node = paxos.Tie{Kind: paxos.TieNode, Node: name, Creation: t.node.Acceptor.Creation(name)}
+			n.node = paxos.Tie{Kind: paxos.TieNode, Node: name, Creation: t.node.Acceptor.Ties.Creation(name)}
 		default:
 			n.node = paxos.Tie{Kind: paxos.TieNode, Node: name, Creation: g.Creation}
 		}

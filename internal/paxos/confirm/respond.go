@@ -58,7 +58,7 @@ func (p *Responder) OnConfirm(now int64, env *paxos.Envelope, m paxos.Confirm, o
 	r := probedRequest{Confirm: m, from: env.From, to: env.To, received: now}
 	node := m.Node.Node
 	direct := node == env.From.Name || node == env.To.Name || !p.CanProbe
-	if direct || p.node.Acceptor.Creation(node) != m.Node.Creation {
+	if direct || p.node.Acceptor.Ties.Creation(node) != m.Node.Creation {
 		p.reply(r, out)
 	}
 	if direct {
@@ -92,7 +92,7 @@ func (p *Responder) pruneProbing(now int64) {
 // OnProbeReply records that a node has just replied to a probe, and replies to the requests that
 // waited for that.
 func (p *Responder) OnProbeReply(node string, out *paxos.Output) {
-	p.node.Acceptor.NodeHeard(node)
+	p.node.Acceptor.Ties.NodeHeard(node)
 	for _, r := range p.probing[node] {
 		if p.node.Member.Confirms() {
 			p.reply(r, out)
@@ -104,8 +104,8 @@ func (p *Responder) OnProbeReply(node string, out *paxos.Output) {
 // reply confirms the node of a request if it is connected.
 func (p *Responder) reply(r probedRequest, out *paxos.Output) {
 	out.Send(p.node.Member.Config(), r.to, r.from,
-		paxos.Confirmed{ID: r.ID, Heard: p.node.Acceptor.Creation(r.Node.Node) == r.Node.Creation, Next: acceptedConfig(p.node),
-			Suspected: p.node.Acceptor.Suspected(p.node.ClockOf(r.to.Name), r.Node.Node)})
+		paxos.Confirmed{ID: r.ID, Heard: p.node.Acceptor.Ties.Creation(r.Node.Node) == r.Node.Creation, Next: acceptedConfig(p.node),
+			Suspected: p.node.Acceptor.Ties.Suspected(p.node.ClockOf(r.to.Name), r.Node.Node)})
 }
 
 // acceptedConfig returns the successor configuration that a member has accepted, or nil.
@@ -128,7 +128,7 @@ func (p *Responder) OnAdopted(now int64, out *paxos.Output) {
 		return
 	}
 	p.cluster, p.mergeEpoch, p.handoverDue, p.merged = cfg.Cluster, mergeEpoch, now+mergePoll, false
-	out.Probes = append(out.Probes, p.node.Acceptor.BeginHandover()...)
+	out.Probes = append(out.Probes, p.node.Acceptor.Ties.BeginHandover()...)
 }
 
 // seat returns the index of the seat with this node's name, or -1.
@@ -149,7 +149,7 @@ func (p *Responder) Tick(now int64) {
 	case p.handoverDue == 0 || now < p.handoverDue:
 	case p.merged:
 		p.handoverDue = 0
-		p.node.Acceptor.EndHandover()
+		p.node.Acceptor.Ties.EndHandover()
 	case p.node.Member.IsEstablished() || p.seat() < 0:
 		p.handoverDue, p.merged = now+p.earliestTimeout(), true
 	default:

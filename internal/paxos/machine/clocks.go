@@ -53,7 +53,7 @@ func (n *Node) Clocks(c Clocks) {
 	ahead := -c.Quorum(n.Member.Config()) / paxos.Micro
 	n.clocks = c
 	n.proposer.SetAhead(ahead)
-	n.Acceptor.SetAhead(ahead)
+	n.Acceptor.Ties.SetAhead(ahead)
 }
 
 // ClockOf returns an upper bound of a member's wall clock at the time of the current input, in

@@ -32,7 +32,7 @@ func TestManyDeadlinesLeaveNoState(t *testing.T) {
 				require.LessOrEqual(t, n.Next(), int64(1000), "the member has work before")
 				l.Now += 2 * hour
 				l.Run(100)
-				left, any := n.Acceptor.UntilDeadline(l.Now)
+				left, any := n.Acceptor.Ties.UntilDeadline(l.Now)
 				require.True(t, any && left == 0, "some are left")
 				require.Zero(t, n.Next())
 				l.Run(100 * keys / step * 2)

@@ -37,7 +37,7 @@ func TestSuspicionsFollowDirectConnections(t *testing.T) {
 	l := hub(t)
 	b := l.Nodes["b"]
 	require.Contains(t, b.Member.Reached(), paxos.NodeID{Name: "c", Incarnation: 1})
-	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
+	require.Equal(t, paxos.Suspect, b.Acceptor.Ties.State(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
 	b.RecordRoute("c", "a")
-	require.Equal(t, paxos.Suspect, b.Acceptor.TieState(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
+	require.Equal(t, paxos.Suspect, b.Acceptor.Ties.State(l.Now, paxos.Tie{Kind: paxos.TieNode, Node: "c", Creation: 1}))
 }

@@ -3,7 +3,7 @@ package machine
 import (
 	"github.com/paxoskv/paxoskv/internal/base/containers"
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/acceptor"
+	"github.com/paxoskv/paxoskv/internal/paxos/ties"
 )
 
 // eraser schedules the erasure of entries whose ties are suspect or gone. One node failure can
@@ -28,7 +28,7 @@ type eraser struct {
 
 // erasureBatch has the entries of one tie that is suspect or gone.
 type erasureBatch struct {
-	acceptor.Erasure
+	ties.Erasure
 	// next is the index of the next key. delegated is the number of keys left to other nodes or to
 	// a local candidate.
 	next, delegated int
@@ -71,7 +71,7 @@ func (n *Node) mayErase() bool {
 
 // eraseNext starts the next erasure, and reports false if none can start now.
 func (n *Node) eraseNext(out *paxos.Output) bool {
-	for _, e := range n.Acceptor.TakeErasures() {
+	for _, e := range n.Acceptor.Ties.TakeErasures() {
 		n.eraser.ready.Push(&erasureBatch{Erasure: e})
 	}
 	for x := &n.eraser; x.examined < maxExaminedPerInput && n.mayErase(); {
@@ -92,12 +92,12 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 		switch {
 		case e == nil: // already erased or replaced
 		case !n.Member.Config().Has(n.Member.Self()): // the copy of a spare may be outdated
-		case l.Tie.Kind != paxos.TieTime && n.Acceptor.TieState(n.clock.now, l.Tie) == paxos.Holds: // the suspicion has ended
+		case l.Tie.Kind != paxos.TieTime && n.Acceptor.Ties.State(n.clock.now, l.Tie) == paxos.Holds: // the suspicion has ended
 		case !l.recheck && l.Tie.Kind != paxos.TieTime && n.hasLocalCandidate(key):
 			l.delegated++
 			n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnErasureVote(key, e.Rev, w) }, out)
 		default:
-			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.recheck && !l.Survived() && n.Acceptor.Lost(n.clock.now, e.Ties)}
+			q := paxos.Request{Kind: paxos.Erase, Key: key, Rev: e.Rev, Lost: !l.recheck && !l.Survived() && n.Acceptor.Ties.Lost(n.clock.now, e.Ties)}
 			q.Relinquished = n.isRelinquished(key, e)
 			n.runVolatile(out, func(w *paxos.Output) { n.proposer.Erase(q, w) })
 			return true
@@ -108,7 +108,7 @@ func (n *Node) eraseNext(out *paxos.Output) bool {
 
 // startsErasure reports whether this node is the first to erase an entry: the member on which the
 // process ran, or else the key's coordinator.
-func (n *Node) startsErasure(e *acceptor.Erasure, key paxos.Key) bool {
+func (n *Node) startsErasure(e *ties.Erasure, key paxos.Key) bool {
 	if e.Gone && e.Tie.Kind == paxos.TiePID && n.proposer.IsUp(e.Tie.Node) {
 		return e.Tie.Node == n.self.Name
 	}
@@ -184,7 +184,7 @@ func (n *Node) readNext(out *paxos.Output) bool {
 	if !n.Member.Voting() || !n.proposer.MayReadTie() {
 		return false
 	}
-	d, any := n.Acceptor.NextTieToRead()
+	d, any := n.Acceptor.Ties.NextUnread(n.Acceptor)
 	if any {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.ReadTie(d, w) })
 	}

@@ -19,21 +19,21 @@ func TestHandshakeCreationTakesPrecedence(t *testing.T) {
 	a.Member.PeerUp("b", &out)
 	a.Linked("b", 2)
 	hello(1)
-	require.EqualValues(t, 2, a.Acceptor.Creation("b"))
+	require.EqualValues(t, 2, a.Acceptor.Ties.Creation("b"))
 	hello(2)
-	require.EqualValues(t, 2, a.Acceptor.Creation("b"))
+	require.EqualValues(t, 2, a.Acceptor.Ties.Creation("b"))
 	a.PeerDown(0, "b", &out)
-	require.Zero(t, a.Acceptor.Creation("b"))
+	require.Zero(t, a.Acceptor.Ties.Creation("b"))
 
 	// If the network does not report the creation, the Hello does.
 	a.Member.PeerUp("b", &out)
-	require.Zero(t, a.Acceptor.Creation("b"))
+	require.Zero(t, a.Acceptor.Ties.Creation("b"))
 	hello(3)
-	require.EqualValues(t, 3, a.Acceptor.Creation("b"))
+	require.EqualValues(t, 3, a.Acceptor.Ties.Creation("b"))
 
 	a.Member.PeerUp("erlang", &out)
 	a.Linked("erlang", 7)
-	require.EqualValues(t, 7, a.Acceptor.Creation("erlang"))
+	require.EqualValues(t, 7, a.Acceptor.Ties.Creation("erlang"))
 	require.Len(t, a.Member.Nodes(), 2, "only a and b are nodes of the store")
 }
 

@@ -77,10 +77,10 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 		lastMemberTick: -t.HelloInterval} // so that the first Tick runs Member.Tick
 	n.startProposer(self)
 	n.Acceptor.ShareCounter(&n.counter)
-	n.Acceptor.SetSuspicion(t.Suspicion)
+	n.Acceptor.Ties.SetWindow(t.Suspicion)
 	n.Acceptor.SetOpenRecords(cmp.Or(t.OpenRecords, paxos.DefaultTiming.OpenRecords))
 	n.Acceptor.SetInlineBytes(t.InlineBytes)
-	n.Acceptor.BeginStartupGrace()
+	n.Acceptor.Ties.BeginStartupGrace()
 	return n
 }
 
@@ -194,20 +194,20 @@ func (n *Node) PeerDown(now int64, name string, out *paxos.Output) {
 func (n *Node) Gone(now int64, gs []paxos.Tie, out *paxos.Output) {
 	n.begin(now, out)
 	for _, g := range gs {
-		n.Acceptor.MarkGone(g)
+		n.Acceptor.Ties.MarkGone(g)
 	}
 	n.drain(out)
 }
 
 // Observe starts to monitor a process locally, if its monitoring was delegated to another member.
 func (n *Node) Observe(now int64, g paxos.Tie, out *paxos.Output) {
-	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.StartMonitor(g, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { n.Acceptor.Ties.StartMonitor(g, w) })
 }
 
 // Sweep scans some of the ties for erasable entries that were overlooked, and reports whether ties
 // remain to be scanned.
 func (n *Node) Sweep(now int64, out *paxos.Output) (more bool) {
-	n.stepVolatile(now, out, func(w *paxos.Output) { more = n.Acceptor.Sweep(now, w) })
+	n.stepVolatile(now, out, func(w *paxos.Output) { more = n.Acceptor.Ties.Sweep(now, n.Acceptor, w) })
 	return more
 }
 
@@ -284,7 +284,7 @@ func (n *Node) begin(now int64, out *paxos.Output) {
 // whenever they may have changed.
 func (n *Node) refreshVoters() {
 	n.voters = n.Member.Voters(n.voters[:0])
-	n.Acceptor.SetVoters(n.voters)
+	n.Acceptor.Ties.SetVoters(n.voters)
 	n.Member.RefreshOutlook()
 	up := n.Member.Up()
 	n.proposer.SetUp(up)
@@ -445,7 +445,7 @@ func (n *Node) drain(out *paxos.Output) {
 
 // startBackground starts a read of a tie's key, an erasure or a repair, and reports whether it did.
 func (n *Node) startBackground(out *paxos.Output) bool {
-	return n.Acceptor.HasTiesToRead() && n.readNext(out) || n.eraseNext(out) || n.Acceptor.HasDueRepairs() && n.repairNext(out)
+	return n.Acceptor.Ties.HasUnread() && n.readNext(out) || n.eraseNext(out) || n.Acceptor.HasDueRepairs() && n.repairNext(out)
 }
 
 // learn passes a chosen entry to the acceptor, the proposer and the observer.
@@ -459,7 +459,7 @@ func (n *Node) learn(l paxos.Learned, out *paxos.Output) {
 	case !l.Collected && l.Entry.Rev.Proposer != n.ProposerID():
 		n.eraser.lastRemoteErasure = n.clock.monotonic
 	}
-	n.Acceptor.Learn(l.Key, l.Entry)
+	n.Acceptor.Ties.Learn(l.Key, l.Entry)
 	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Learn(l, w) })
 	n.notifyObserver(func(o Observer, w *paxos.Output) { o.OnLearned(l, w) }, out)
 }

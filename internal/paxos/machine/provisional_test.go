@@ -241,11 +241,11 @@ func TestUncommittedEntryEndsWithItsTie(t *testing.T) {
 	l := newWideLab(t, 5, "")
 	tie := paxos.Tie{Kind: paxos.TiePID, Subject: "p", Node: "a", Creation: 1}
 	l.putWithoutCommit(tie)
-	require.Equal(t, []paxos.Tie{tie}, slices.Collect(l.Nodes["b"].Acceptor.Ties()))
+	require.Equal(t, []paxos.Tie{tie}, slices.Collect(l.Nodes["b"].Acceptor.Ties.All()))
 	l.Stop("a")
 	l.Run(1000)
 	for _, n := range l.All() {
-		require.Empty(t, slices.Collect(n.Acceptor.Ties()))
+		require.Empty(t, slices.Collect(n.Acceptor.Ties.All()))
 		require.True(t, n.Acceptor.HoldsTombstone("k"))
 	}
 }

@@ -21,7 +21,7 @@ type Replica struct {
 func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.Timing) *Replica {
 	a := acceptor.NewAcceptor(self)
 	a.InitChangeLog(seed)
-	a.NodeUp(self.Name, creation)
+	a.Ties.NodeUp(self.Name, creation)
 	return &Replica{self: self, Acceptor: a, Member: membership.NewMember(self, creation, size, seed, t, a),
 		linked: make(map[string]struct{})}
 }
@@ -44,7 +44,7 @@ func (r *Replica) step(now int64, env *paxos.Envelope, out *paxos.Output) {
 	case paxos.Hello:
 		recorded := m.OnHello(env.From, b, out)
 		if _, linked := r.linked[env.From.Name]; recorded && !linked && m.Connected(env.From) {
-			r.Acceptor.NodeUp(env.From.Name, b.Creation)
+			r.Acceptor.Ties.NodeUp(env.From.Name, b.Creation)
 		}
 	case paxos.ValueRequest:
 		out.Send(m.Config(), m.Self(), env.From, r.Acceptor.ServeValue(b))
@@ -79,7 +79,7 @@ func (r *Replica) step(now int64, env *paxos.Envelope, out *paxos.Output) {
 // incarnation may arrive late.
 func (r *Replica) Linked(name string, creation uint32) {
 	r.linked[name] = struct{}{}
-	r.Acceptor.NodeUp(name, creation)
+	r.Acceptor.Ties.NodeUp(name, creation)
 }
 
 // PeerDown records that the connection to a node is lost. The acceptor then suspects the ties to
@@ -178,7 +178,7 @@ func (n localAcceptor) Read(q paxos.Query) (paxos.Answer, bool) {
 
 func (n localAcceptor) IsFinal(key paxos.Key) bool { return n.Acceptor.IsFinal(key) }
 
-func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.MarkGone(g) }
+func (n localAcceptor) Gone(g paxos.Tie) { n.Acceptor.Ties.MarkGone(g) }
 
 // traceCall passes Trace the request and the reply that a direct call replaces.
 func (n *Node) traceCall(request, reply paxos.Body) {

@@ -41,10 +41,10 @@ func TestStartupGraceDelaysSuspicion(t *testing.T) {
 
 	restart("k", 20)
 	l.RunDropping(paxos.DefaultTiming.StartupGrace/2, late)
-	require.EqualValues(t, 0, l.Nodes["b"].r.Acceptor.Creation("d"))
+	require.EqualValues(t, 0, l.Nodes["b"].r.Acceptor.Ties.Creation("d"))
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 	l.Run(2000)
-	require.EqualValues(t, 9, l.Nodes["b"].r.Acceptor.Creation("d"))
+	require.EqualValues(t, 9, l.Nodes["b"].r.Acceptor.Ties.Creation("d"))
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 
 	restart("m", 30)
@@ -65,8 +65,8 @@ func TestStaleHelloDoesNotRestoreOldCreation(t *testing.T) {
 	late := paxos.Envelope{From: b.id, To: paxos.NodeID{Name: "a"}, Body: paxos.Hello{Size: 3, Incarnation: 1, Creation: 1, Config: *b.r.Member.Config()}}
 	l.again("b", 2)
 	l.Run(1000)
-	require.EqualValues(t, 2, a.r.Acceptor.Creation("b"))
+	require.EqualValues(t, 2, a.r.Acceptor.Ties.Creation("b"))
 	l.do(a, func(out *paxos.Output) { a.r.Step(l.Now, late, out) })
-	require.EqualValues(t, 2, a.r.Acceptor.Creation("b"))
+	require.EqualValues(t, 2, a.r.Acceptor.Ties.Creation("b"))
 	require.True(t, a.r.Member.Connected(b.id))
 }

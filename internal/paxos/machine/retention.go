@@ -64,6 +64,6 @@ func (n *Node) forgetReplaced(limit int) {
 // paxos.Request.Relinquished.
 func (n *Node) isRelinquished(key paxos.Key, e *paxos.Entry) bool {
 	return paxos.IsName(key) && slices.ContainsFunc(e.Ties, func(g paxos.Tie) bool {
-		return g.Kind == paxos.TiePID && n.Acceptor.TieState(n.clock.now, g) == paxos.Gone
+		return g.Kind == paxos.TiePID && n.Acceptor.Ties.State(n.clock.now, g) == paxos.Gone
 	})
 }

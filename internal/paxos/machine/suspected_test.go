@@ -19,7 +19,7 @@ func TestSuspectedEntryIsErasedInOneRoundTrip(t *testing.T) {
 			e.Input(n, func(out *paxos.Output) {
 				n.Replica.PeerDown(e.Now, "a", out)
 				n.refreshVoters()
-				n.Acceptor.TakeErasures()
+				n.Acceptor.Ties.TakeErasures()
 			})
 		}
 		return e
@@ -61,7 +61,7 @@ func TestErasureCountsSuspicionOfLatePromise(t *testing.T) {
 		n := l.Nodes[name]
 		l.Input(n, func(out *paxos.Output) {
 			n.Replica.PeerDown(l.Now, "x", out)
-			n.Acceptor.TakeErasures()
+			n.Acceptor.Ties.TakeErasures()
 		})
 	}
 

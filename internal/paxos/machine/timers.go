@@ -53,8 +53,8 @@ func (n *Node) Tick(now int64, out *paxos.Output) {
 		n.runMember(out, func(*paxos.Output) {})
 		n.drain(out)
 	}
-	if left, any := n.Acceptor.UntilDeadline(now); any && left == 0 {
-		n.Acceptor.Expire(now)
+	if left, any := n.Acceptor.Ties.UntilDeadline(now); any && left == 0 {
+		n.Acceptor.Ties.Expire(now)
 		n.drain(out)
 	}
 	for len(n.timers) > 0 && n.timers[0].at <= n.clock.monotonic {
@@ -92,7 +92,7 @@ func (n *Node) Next() int64 {
 		at = min(at, n.observer.Due())
 	}
 	at = min(at, n.backgroundDue(), n.stallDue(), n.parking.due(), n.fetches.due(), n.repairs.due(), n.proposer.NextCheck()) - n.clock.monotonic
-	if left, any := n.Acceptor.UntilDeadline(n.clock.now); any {
+	if left, any := n.Acceptor.Ties.UntilDeadline(n.clock.now); any {
 		at = min(at, left)
 	}
 	return max(at, 0)

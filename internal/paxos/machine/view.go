@@ -111,7 +111,7 @@ func (v View) SavedMarks() paxos.SavedMarks { return v.node.Member.SavedMarks() 
 func (v View) MarksVersion() uint64 { return v.node.Member.MarksVersion() }
 
 // Creation returns the Erlang creation of this node or of a connected one, or 0.
-func (v View) Creation(node string) uint32 { return v.node.Acceptor.Creation(node) }
+func (v View) Creation(node string) uint32 { return v.node.Acceptor.Ties.Creation(node) }
 
 // IsFinal reports whether the local acceptor stores a permanent entry of a key that is known to be
 // chosen.
@@ -183,10 +183,10 @@ func (v View) EachStored(slot int, f func(key paxos.Key, ties []paxos.Tie, value
 }
 
 // Ties returns the ties of the local acceptor's entries.
-func (v View) Ties() iter.Seq[paxos.Tie] { return v.node.Acceptor.Ties() }
+func (v View) Ties() iter.Seq[paxos.Tie] { return v.node.Acceptor.Ties.All() }
 
 // Watched returns the ties that this node has to monitor.
-func (v View) Watched() []paxos.Tie { return v.node.Acceptor.Watched() }
+func (v View) Watched() []paxos.Tie { return v.node.Acceptor.Ties.Monitored() }
 
 // RoundTrip returns the smoothed round-trip time to a member in microseconds, or 0 if there is no
 // sample.

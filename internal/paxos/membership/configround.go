@@ -78,7 +78,7 @@ func (m *Member) checkStartupGrace(now int64) {
 	case m.graceEnd == 0:
 		m.graceEnd = now + m.timing.StartupGrace
 	case now >= m.graceEnd:
-		m.acceptor.EndStartupGrace()
+		m.acceptor.Ties.EndStartupGrace()
 	}
 }
 

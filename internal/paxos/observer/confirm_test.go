@@ -68,11 +68,11 @@ func TestRecentSuspicionWithholdsConfirmation(t *testing.T) {
 	c.exchangeCapabilities(paxos.CapConfirm)
 	members, holder := c.seated()
 	rev, suspecting := members[0].put(k, holder.tie()), members[1]
-	suspecting.Acceptor.NodeDown(holder.name)
+	suspecting.Acceptor.Ties.NodeDown(holder.name)
 	ballot := paxos.Ballot{Counter: rev.Counter + 1, Proposer: rev.Proposer}
 	promise := suspecting.Acceptor.Promise(suspecting.time(), suspecting.Member.Config(), k, ballot, &paxos.Output{})
 	require.Equal(t, paxos.Suspect, promise.Vote.Tie)
-	suspecting.Acceptor.NodeUp(holder.name, holder.tie().Creation)
+	suspecting.Acceptor.Ties.NodeUp(holder.name, holder.tie().Creation)
 	c.Mute(holder, members[2])
 
 	early := members[0].serve(holder, k, rev)
@@ -105,15 +105,15 @@ func TestHandoverWithholdsSuspicionOfUnheardNodes(t *testing.T) {
 	unheard := paxos.Tie{Kind: paxos.TieNode, Node: "unheard", Creation: 1}
 	c.pass(paxos.DefaultTiming.StartupGrace)
 	x := n.serve(spare, k, n.put(k, spare.tie()))
-	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
+	require.Equal(t, paxos.Suspect, n.Acceptor.Ties.State(n.time(), unheard))
 	n.step(func(out *paxos.Output) { n.Resize(n.time(), 4, out) })
 	c.pass(1000)
 	require.Equal(t, 4, n.Member.Config().Size)
 	c.Partition(n, members[1])
-	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), members[1].tie()))
-	require.Equal(t, paxos.Holds, n.Acceptor.TieState(n.time(), unheard))
+	require.Equal(t, paxos.Suspect, n.Acceptor.Ties.State(n.time(), members[1].tie()))
+	require.Equal(t, paxos.Holds, n.Acceptor.Ties.State(n.time(), unheard))
 	c.stays(x)
-	require.Equal(t, paxos.Suspect, n.Acceptor.TieState(n.time(), unheard))
+	require.Equal(t, paxos.Suspect, n.Acceptor.Ties.State(n.time(), unheard))
 }
 
 // After a shrink from five members to four, the former member and two that lag are a quorum of the

@@ -58,7 +58,7 @@ func newClusterWithTimeout(t *testing.T, silence int64, size int, names ...strin
 	timing := paxos.DefaultTiming
 	timing.Suspicion = paxos.SuspicionFor(silence)
 	c := &testCluster{Cluster: machinetest.New[*testNode](origin, 1), t: t}
-	c.Creation = func(n *testNode) uint32 { return n.Acceptor.Creation(n.name) }
+	c.Creation = func(n *testNode) uint32 { return n.Acceptor.Ties.Creation(n.name) }
 	c.OnOutput = func(n *testNode, out *paxos.Output) {
 		for _, r := range out.Reads {
 			n.reads[n.start(paxos.Request{Kind: paxos.Get, Key: r.Key})] = r
@@ -215,7 +215,7 @@ func (x *told) remove() {
 }
 
 func (n *testNode) tie() paxos.Tie {
-	return paxos.Tie{Kind: paxos.TieNode, Node: n.name, Creation: n.Acceptor.Creation(n.name)}
+	return paxos.Tie{Kind: paxos.TieNode, Node: n.name, Creation: n.Acceptor.Ties.Creation(n.name)}
 }
 
 // stays checks that no holder is notified for a while.

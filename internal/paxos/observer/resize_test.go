@@ -100,7 +100,7 @@ func beforeOnlineResize(t *testing.T) (n *testNode, suspects func() bool, next p
 	members, spare := c.seated()
 	c.Stop(spare.name)
 	c.stalled, n = isMergeReply, members[0]
-	suspects = func() bool { return n.Acceptor.TieState(n.time(), spare.tie()) == paxos.Suspect }
+	suspects = func() bool { return n.Acceptor.Ties.State(n.time(), spare.tie()) == paxos.Suspect }
 	require.True(t, suspects())
 	cfg := n.Member.Config().Online(n.Member.Config().Grow())
 	return n, suspects, paxos.Envelope{From: members[1].Member.Self(), To: n.Member.Self(), Body: paxos.ConfigChosen{Config: &cfg}}

@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"fmt"
@@ -9,34 +9,29 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// tied is an acceptor with keys that are tied to processes of b, each keys to one
-// process, while b is connected.
-func tied(keys, each int) *Acceptor {
-	self := paxos.NodeID{Name: "a", Incarnation: 1}
-	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 1, Seats: []paxos.Seat{{Node: self, Since: 1}}}
-	a := NewAcceptor(self)
-	a.NodeUp("b", 7)
+// tied returns a tracker of keys that are each tied to another process of b, while b is connected.
+func tied(keys int) *Tracker {
+	tracker := MakeTracker("a")
+	tracker.NodeUp("b", 7)
 	for i := range keys {
-		at := paxos.Ballot{Counter: uint64(i + 1), Proposer: self}
-		var out paxos.Output
-		a.Step(0, cfg, self, paxos.Accept{Key: paxos.Key(fmt.Sprintf("%07d", i)), Ballot: at, Entry: &paxos.Entry{Rev: at,
-			Ties: []paxos.Tie{{Kind: paxos.TiePID, Subject: fmt.Sprint(i / each), Node: "b", Creation: 7}}}}, &out)
+		e := &paxos.Entry{Ties: []paxos.Tie{{Kind: paxos.TiePID, Subject: fmt.Sprint(i), Node: "b", Creation: 7}}}
+		tracker.Watch(paxos.Key(fmt.Sprintf("%07d", i)), e, new(paxos.Output))
 	}
-	return a
+	return &tracker
 }
 
 // However many ties there are, each sweep checks only some of them, and together they
 // check all.
 func TestBoundedSweepsCoverAllTies(t *testing.T) {
 	const keys = 3 * maxTiesPerSweep
-	a := tied(keys, 1)
-	require.Len(t, a.Watched(), keys)
+	tracker := tied(keys)
+	require.Len(t, tracker.Monitored(), keys)
 	pass := func() (pieces int, found map[paxos.Key]bool) {
 		found = make(map[paxos.Key]bool)
 		for more := true; more; pieces++ {
 			var out paxos.Output
-			more = a.Sweep(0, &out)
-			down := a.TakeErasures()
+			more = tracker.Sweep(0, nil, &out)
+			down := tracker.TakeErasures()
 			require.LessOrEqual(t, len(down), maxTiesPerSweep+keys/tieParts*2)
 			for _, e := range down {
 				for _, k := range e.Keys {
@@ -51,9 +46,9 @@ func TestBoundedSweepsCoverAllTies(t *testing.T) {
 	require.Greater(t, pieces, 2)
 	require.Empty(t, found, "all hold")
 	var out paxos.Output
-	require.True(t, a.Sweep(0, &out))
-	a.NodeDown("b")
-	a.ties.swept = 0 // as Replica.PeerDown does
+	require.True(t, tracker.Sweep(0, nil, &out))
+	tracker.NodeDown("b")
+	tracker.RestartSweep()
 	_, found = pass()
 	require.Len(t, found, keys)
 }

@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"iter"
@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
-// ties tracks the state of the ties of an acceptor's live entries. A tie names its node's creation,
+// Tracker has the state of the ties of an acceptor's live entries. A tie names its node's creation,
 // and is suspected unless the node is connected with that creation. A connection with another
 // creation does not prove that the tie is gone: creations are unordered, so if this node has not
 // noticed a restart, the tie may belong to the newer incarnation. Only for its own name does a node
@@ -18,7 +18,7 @@ import (
 // ergo's own network stack uses the Unix second of the start, so a put waits while the creation of
 // a tie equals the current second (awaitUnique in package bucket). An incarnation that has a tie
 // has then outlived that second, provided that the two nodes' clocks agree and are not set back.
-type ties struct {
+type Tracker struct {
 	// self is the name of this node.
 	self    string
 	watched watchedTies
@@ -44,39 +44,60 @@ type ties struct {
 	heard map[string]struct{}
 	// reported has the recent suspicions of each node.
 	reported map[string]reported
+	// window is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
+	window int64
+	// pendingErasures is drained by TakeErasures.
+	pendingErasures []Erasure
 }
 
-func newTies(self string) ties {
-	return ties{self: self, nodes: make(map[string]uint32)}
+// Entries is what a Tracker reads of its acceptor.
+type Entries interface {
+	// Entry returns the accepted entry of a key, or nil.
+	Entry(paxos.Key) *paxos.Entry
 }
 
-// state returns the state of a tie at now (milliseconds since 1970 UTC).
-func (g *ties) state(now int64, d paxos.Tie) paxos.TieState {
-	if g.watched.gone > 0 {
-		if w := g.watched.get(d); w != nil && w.gone {
+// MakeTracker returns a tracker without ties for the node with the name self.
+func MakeTracker(self string) Tracker {
+	return Tracker{self: self, nodes: make(map[string]uint32), window: paxos.MaxSuspicion}
+}
+
+// Wiped stops all monitors, and returns the tracker of an acceptor that has deleted all its
+// records. It keeps the connections, the clock estimate, the startup grace period and a handover.
+func (t *Tracker) Wiped(out *paxos.Output) Tracker {
+	for _, d := range t.Monitored() {
+		out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d, Off: true})
+	}
+	return Tracker{self: t.self, window: t.window,
+		nodes: t.nodes, everConnected: t.everConnected, ahead: t.ahead, heard: t.heard}
+}
+
+// State returns the state of a tie at now (milliseconds since 1970 UTC).
+func (t *Tracker) State(now int64, d paxos.Tie) paxos.TieState {
+	if t.watched.gone > 0 {
+		if w := t.watched.get(d); w != nil && w.gone {
 			return paxos.Gone
 		}
 	}
-	return g.evaluate(now, d)
+	return t.evaluate(now, d)
 }
 
 // evaluate derives the state of a tie that is not marked as gone from the clock and the
 // connections.
-func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
+func (t *Tracker) evaluate(now int64, d paxos.Tie) paxos.TieState {
 	switch d.Kind {
 	case paxos.TieTime:
 		if now >= d.Deadline {
 			return paxos.Suspect // no single clock ends anything
 		}
 	case paxos.TiePID, paxos.TieNode:
-		creation, connected := g.nodes[d.Node]
+		creation, connected := t.nodes[d.Node]
 		switch {
 		case connected && creation == d.Creation:
 			return paxos.Holds
-		case d.Node == g.self:
+		case d.Node == t.self:
 			return paxos.Gone
-		case g.withholds(d.Node):
-		case !g.inStartupGrace(d.Node):
+		case t.withholds(d.Node):
+		case !t.inStartupGrace(d.Node):
 			return paxos.Suspect
 		}
 	}
@@ -85,11 +106,11 @@ func (g *ties) evaluate(now int64, d paxos.Tie) paxos.TieState {
 
 // mayBeErasable reports whether an erasure is worth trying for a tie that is not marked as gone. It
 // evaluates deadlines on the estimated clock of a quorum.
-func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
+func (t *Tracker) mayBeErasable(now int64, d paxos.Tie) bool {
 	if d.Kind == paxos.TieTime {
-		now -= g.ahead
+		now -= t.ahead
 	}
-	return g.evaluate(now, d) != paxos.Holds
+	return t.evaluate(now, d) != paxos.Holds
 }
 
 // inStartupGrace reports whether the startup grace period is running and the named node has not
@@ -104,16 +125,16 @@ func (g *ties) mayBeErasable(now int64, d paxos.Tie) bool {
 // The cost is that the keys of a node that stopped while the members were down are erased up to one
 // grace period later. A restarted member also forgets which ties were gone, and has to observe that
 // again. Any entry may be erasable in one round and not in the next, so neither adds a new case.
-func (g *ties) inStartupGrace(name string) bool {
-	_, connected := g.everConnected[name]
-	return g.everConnected != nil && !connected
+func (t *Tracker) inStartupGrace(name string) bool {
+	_, connected := t.everConnected[name]
+	return t.everConnected != nil && !connected
 }
 
-// worst returns the worst state among ds: gone, then suspect, then holds.
-func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
+// Worst returns the worst state among ds: gone, then suspect, then holds.
+func (t *Tracker) Worst(now int64, ds []paxos.Tie) paxos.TieState {
 	s := paxos.Holds
 	for i := range ds {
-		s = max(s, g.state(now, ds[i]))
+		s = max(s, t.State(now, ds[i]))
 	}
 	return s
 }
@@ -122,45 +143,45 @@ func (g *ties) worst(now int64, ds []paxos.Tie) paxos.TieState {
 // on which it runs. That member put the entry, stores it, and erases it when the process exits,
 // usually long before a remote monitor would be set up. Sweeps start monitors for entries that last
 // longer. A merging member misses entries, so nothing is delegated to it.
-func (g *ties) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
-	return d.Kind == paxos.TiePID && d.Node == e.Rev.Proposer.Name && d.Node != g.self && slices.Contains(g.voters, d.Node)
+func (t *Tracker) delegatesMonitor(e *paxos.Entry, d paxos.Tie) bool {
+	return d.Kind == paxos.TiePID && d.Node == e.Rev.Proposer.Name && d.Node != t.self && slices.Contains(t.voters, d.Node)
 }
 
-// watch starts watching the ties of an entry of key.
-func (g *ties) watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
+// Watch starts watching the ties of an entry of key.
+func (t *Tracker) Watch(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 	for _, d := range e.Ties {
 		if d.IsMutable() {
 			continue // it never ends
 		}
-		w := g.watched.get(d)
+		w := t.watched.get(d)
 		if w == nil {
-			w = g.watched.add(d)
+			w = t.watched.add(d)
 			if d.Kind == paxos.TieKey {
-				g.byKey.Set(paxos.Key(d.Subject), append(g.byKey.Items[paxos.Key(d.Subject)], d))
-				g.keys.begin(d, w)
+				t.byKey.Set(paxos.Key(d.Subject), append(t.byKey.Items[paxos.Key(d.Subject)], d))
+				t.keys.begin(d, w)
 			}
 		}
-		if d.Kind == paxos.TiePID && !w.monitored && !g.delegatesMonitor(e, d) {
+		if d.Kind == paxos.TiePID && !w.monitored && !t.delegatesMonitor(e, d) {
 			w.startMonitor(d, out)
 		}
 		w.keys.add(key)
 	}
 }
 
-// unwatch stops watching the ties of old for key, except those of the entries that the record r
-// stores now. r may be nil.
-func (g *ties) unwatch(key paxos.Key, old *paxos.Entry, r *record, out *paxos.Output) {
+// Unwatch stops watching the ties of old for key, except those of the entries that the acceptor
+// still stores for it, which may be nil.
+func (t *Tracker) Unwatch(key paxos.Key, old *paxos.Entry, out *paxos.Output, stored ...*paxos.Entry) {
 	for _, d := range old.Ties {
 		if d.IsMutable() {
 			continue
 		}
-		w := g.watched.get(d)
-		if w == nil || r != nil && r.tiedTo(d) != nil {
+		w := t.watched.get(d)
+		if w == nil || FirstWith(d, stored...) != nil {
 			continue
 		}
 		w.keys.remove(key)
 		if w.keys.empty() {
-			g.forget(w)
+			t.forget(w)
 			if w.monitored {
 				out.Monitors = append(out.Monitors, paxos.MonitorChange{Tie: d, Off: true})
 			}
@@ -168,111 +189,112 @@ func (g *ties) unwatch(key paxos.Key, old *paxos.Entry, r *record, out *paxos.Ou
 	}
 }
 
-func (g *ties) forget(w *watched) {
-	g.watched.remove(w)
+// FirstWith returns the first live entry that has a tie, or nil.
+func FirstWith(d paxos.Tie, entries ...*paxos.Entry) *paxos.Entry {
+	for _, e := range entries {
+		if e.Live() && slices.Contains(e.Ties, d) {
+			return e
+		}
+	}
+	return nil
+}
+
+func (t *Tracker) forget(w *watched) {
+	t.watched.remove(w)
 	d := &w.tie
 	if d.Kind != paxos.TieKey {
 		return
 	}
 	key := paxos.Key(d.Subject)
-	if rest := slices.DeleteFunc(g.byKey.Items[key], func(x paxos.Tie) bool { return x == *d }); len(rest) > 0 {
-		g.byKey.Set(key, rest)
+	if rest := slices.DeleteFunc(t.byKey.Items[key], func(x paxos.Tie) bool { return x == *d }); len(rest) > 0 {
+		t.byKey.Set(key, rest)
 	} else {
-		g.byKey.Delete(key)
+		t.byKey.Delete(key)
 	}
 }
 
-// TieState returns the state of a tie at now (milliseconds since 1970 UTC).
-func (a *Acceptor) TieState(now int64, d paxos.Tie) paxos.TieState { return a.ties.state(now, d) }
-
 // Lost reports whether any of the ties is gone, or suspected because its node is disconnected.
 // Deadlines do not count, because the members' clocks may differ.
-func (a *Acceptor) Lost(now int64, ds []paxos.Tie) bool {
-	return slices.ContainsFunc(ds, func(d paxos.Tie) bool { return d.Kind != paxos.TieTime && a.ties.state(now, d) != paxos.Holds })
+func (t *Tracker) Lost(now int64, ds []paxos.Tie) bool {
+	return slices.ContainsFunc(ds, func(d paxos.Tie) bool { return d.Kind != paxos.TieTime && t.State(now, d) != paxos.Holds })
 }
 
 // SetAhead sets the estimated lead of this node's clock over the clocks of a quorum, in
 // milliseconds.
-func (a *Acceptor) SetAhead(ms int64) { a.ties.ahead = ms }
+func (t *Tracker) SetAhead(ms int64) { t.ahead = ms }
 
 // Learn records that e was chosen for key. That ends all earlier tenures of key, so ties to them
 // are marked as gone. An entry that is only accepted must not be passed.
-func (a *Acceptor) Learn(key paxos.Key, e *paxos.Entry) {
-	for _, g := range slices.Clone(a.ties.byKey.Items[key]) {
-		if e.Supersedes(g.Rev) {
-			a.MarkGone(g)
+func (t *Tracker) Learn(key paxos.Key, e *paxos.Entry) {
+	for _, d := range slices.Clone(t.byKey.Items[key]) {
+		if e.Supersedes(d.Rev) {
+			t.MarkGone(d)
 		}
 	}
 }
 
 // MarkGone marks a watched tie as gone and requests the erasure of its entries. The mark stays for
 // as long as the tie is watched.
-func (a *Acceptor) MarkGone(g paxos.Tie) {
-	if w := a.ties.watched.get(g); w != nil && !w.gone {
-		a.ties.watched.markGone(w)
-		a.requestErasure(g, w)
+func (t *Tracker) MarkGone(d paxos.Tie) {
+	if w := t.watched.get(d); w != nil && !w.gone {
+		t.watched.markGone(w)
+		t.requestErasure(d, w)
 	}
 }
 
 // NodeUp records that a node is connected, with its creation.
-func (a *Acceptor) NodeUp(name string, creation uint32) {
-	a.ties.nodes[name] = creation
-	a.NodeHeard(name)
-	if a.ties.everConnected != nil {
-		a.ties.everConnected[name] = struct{}{}
+func (t *Tracker) NodeUp(name string, creation uint32) {
+	t.nodes[name] = creation
+	t.NodeHeard(name)
+	if t.everConnected != nil {
+		t.everConnected[name] = struct{}{}
 	}
 }
 
 // NodeDown records that the connection to a node is lost. Ties to the node and its processes become
 // suspect, not gone.
-func (a *Acceptor) NodeDown(name string) { delete(a.ties.nodes, name) }
+func (t *Tracker) NodeDown(name string) { delete(t.nodes, name) }
 
-// Ties yields the ties of the acceptor's entries, in no particular order.
-func (a *Acceptor) Ties() iter.Seq[paxos.Tie] {
+// Len returns the number of watched ties.
+func (t *Tracker) Len() int { return t.watched.n }
+
+// All yields the watched ties, in no particular order.
+func (t *Tracker) All() iter.Seq[paxos.Tie] {
 	return func(yield func(paxos.Tie) bool) {
-		for g := range a.ties.watched.all() {
-			if !yield(g) {
+		for d := range t.watched.all() {
+			if !yield(d) {
 				return
 			}
 		}
 	}
 }
 
-// Watched returns the sorted ties to processes that must be monitored, so that a restarted monitor
-// can set them up again.
-func (a *Acceptor) Watched() []paxos.Tie {
-	gs := make([]paxos.Tie, 0, a.ties.watched.n)
-	for g, w := range a.ties.watched.all() {
+// Monitored returns the sorted ties to processes that must be monitored, so that a restarted
+// monitor can set them up again.
+func (t *Tracker) Monitored() []paxos.Tie {
+	ds := make([]paxos.Tie, 0, t.watched.n)
+	for d, w := range t.watched.all() {
 		if w.monitored {
-			gs = append(gs, g)
+			ds = append(ds, d)
 		}
 	}
-	slices.SortFunc(gs, paxos.Tie.Compare)
-	return gs
+	slices.SortFunc(ds, paxos.Tie.Compare)
+	return ds
 }
 
 // Creation returns the creation of a connected node, or 0 if it is not connected.
-func (a *Acceptor) Creation(name string) uint32 { return a.ties.nodes[name] }
+func (t *Tracker) Creation(name string) uint32 { return t.nodes[name] }
 
-// BeginStartupGrace starts the startup grace period: until EndStartupGrace, the acceptor does not
+// BeginStartupGrace starts the startup grace period: until EndStartupGrace, the tracker does not
 // suspect a node that has never been connected.
-func (a *Acceptor) BeginStartupGrace() {
-	if g := &a.ties; g.everConnected == nil {
-		g.everConnected = map[string]struct{}{g.self: {}}
+func (t *Tracker) BeginStartupGrace() {
+	if t.everConnected == nil {
+		t.everConnected = map[string]struct{}{t.self: {}}
 	}
 }
 
 // EndStartupGrace ends the startup grace period: every disconnected node is suspected from now on.
-func (a *Acceptor) EndStartupGrace() { a.ties.everConnected = nil }
-
-// PeerDown records that the connection to a node is lost, drops the node's long polls, and restarts
-// the sweep to find the ties that are now suspect.
-func (a *Acceptor) PeerDown(now int64, name string, out *paxos.Output) {
-	a.changes.polls.removeNode(name)
-	a.NodeDown(name)
-	a.ties.swept = 0
-	a.Sweep(now, out)
-}
+func (t *Tracker) EndStartupGrace() { t.everConnected = nil }
 
 // SetVoters sets the names of the connected members that vote. It retains the slice.
-func (a *Acceptor) SetVoters(voters []string) { a.ties.voters = voters }
+func (t *Tracker) SetVoters(voters []string) { t.voters = voters }

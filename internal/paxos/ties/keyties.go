@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"github.com/paxoskv/paxoskv/internal/base/containers"
@@ -6,7 +6,7 @@ import (
 )
 
 // A key can be tied to the entry of another key, the target. A node usually learns when the target
-// is erased or replaced: see Acceptor.Learn. But that notification can be lost, or arrive before
+// is erased or replaced: see Tracker.Learn. But that notification can be lost, or arrive before
 // the tie does. So the node also checks whether its acceptor still stores the target, and reads the
 // target's key if not. That read starts after the tying put found the target chosen. So if it finds
 // nothing, or another tenure, the tie is gone.
@@ -50,14 +50,14 @@ func (x *keyTies) endSweep() {
 	x.overflowed = false
 }
 
-// HasTiesToRead reports whether ties to keys are queued for NextTieToRead.
-func (a *Acceptor) HasTiesToRead() bool { return !a.ties.keys.unread.Empty() }
+// HasUnread reports whether ties to keys are queued for NextUnread.
+func (t *Tracker) HasUnread() bool { return !t.keys.unread.Empty() }
 
-// NextTieToRead returns the next queued tie to a key whose target entry this acceptor does not
-// store, or false if there is none.
-func (a *Acceptor) NextTieToRead() (paxos.Tie, bool) {
-	for unread := &a.ties.keys.unread; !unread.Empty(); {
-		if d := unread.Pop(); a.ties.watched.get(d) != nil && !a.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {
+// NextUnread returns the next queued tie to a key whose target entry the acceptor does not store,
+// or false if there is none.
+func (t *Tracker) NextUnread(entries Entries) (paxos.Tie, bool) {
+	for unread := &t.keys.unread; !unread.Empty(); {
+		if d := unread.Pop(); t.watched.get(d) != nil && !entries.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {
 			return d, true
 		}
 	}

@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"iter"
@@ -44,7 +44,7 @@ type watchedTies struct {
 	n     int
 	// last is the result of the latest lookup, because a step looks up its tie several times.
 	last *watched
-	// gone counts the ties marked as gone. It is usually 0, which saves a lookup in ties.state.
+	// gone counts the ties marked as gone. It is usually 0, which saves a lookup in Tracker.State.
 	gone int
 	// deadlines is a min-heap of the deadlines that this node has not seen pass.
 	deadlines containers.IndexedHeap[*watched]

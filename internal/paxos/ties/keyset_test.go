@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"fmt"

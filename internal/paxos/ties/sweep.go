@@ -1,4 +1,4 @@
-package acceptor
+package ties
 
 import (
 	"maps"
@@ -11,7 +11,7 @@ const (
 	// maxTiesPerSweep is the approximate maximum number of ties that one call of Sweep checks.
 	maxTiesPerSweep = 3_000
 	// maxMonitorsPerSweep is the maximum number of delegated processes that one call of Sweep
-	// starts to monitor: see ties.delegatesMonitor.
+	// starts to monitor: see Tracker.delegatesMonitor.
 	maxMonitorsPerSweep = 100
 	// maxSortedKeys is the maximum number of keys of one tie that are erased in sorted order.
 	// Larger sets are not worth sorting.
@@ -22,25 +22,24 @@ const (
 // TakeErasures. Call it after connections change, and periodically to recover from lost messages.
 // To keep steps short, each call checks a bounded number of ties, continuing where the previous
 // call stopped. more reports that ties remain; otherwise the next call starts a new pass.
-func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
-	g := &a.ties
+func (t *Tracker) Sweep(now int64, entries Entries, out *paxos.Output) (more bool) {
 	erasable, delegated := make(map[paxos.Tie]*watched), make(map[paxos.Tie]*watched)
 	var keys []paxos.Tie
 	disconnected := make(map[string]struct{})
-	for checked := 0; g.swept < tieParts && checked < maxTiesPerSweep; g.swept++ {
-		for d, w := range g.watched.in(g.swept, g.swept+1) {
+	for checked := 0; t.swept < tieParts && checked < maxTiesPerSweep; t.swept++ {
+		for d, w := range t.watched.in(t.swept, t.swept+1) {
 			checked++
-			if _, up := g.nodes[d.Node]; d.Node != "" && !up && !w.gone && (w.monitored || d.Kind == paxos.TieNode) {
+			if _, up := t.nodes[d.Node]; d.Node != "" && !up && !w.gone && (w.monitored || d.Kind == paxos.TieNode) {
 				disconnected[d.Node] = struct{}{}
 			}
 			switch {
-			case w.gone || g.mayBeErasable(now, d):
+			case w.gone || t.mayBeErasable(now, d):
 				erasable[d] = w
 				continue
 			case d.Kind == paxos.TieTime: // a clock jump may have removed it from the heap too early
-				g.watched.deadlines.Add(w)
+				t.watched.deadlines.Add(w)
 			case d.Kind == paxos.TieKey:
-				if w.round != g.keys.round && !a.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {
+				if w.round != t.keys.round && !entries.Entry(paxos.Key(d.Subject)).Covers(d.Rev) {
 					keys = append(keys, d)
 				}
 			case d.Kind == paxos.TiePID && !w.monitored && w.swept && len(delegated) < maxMonitorsPerSweep:
@@ -55,26 +54,29 @@ func (a *Acceptor) Sweep(now int64, out *paxos.Output) (more bool) {
 	out.Disconnected = append(out.Disconnected, slices.Sorted(maps.Keys(disconnected))...)
 	slices.SortFunc(keys, paxos.Tie.Compare)
 	for _, d := range keys {
-		g.keys.lookUp(d, g.watched.get(d))
+		t.keys.lookUp(d, t.watched.get(d))
 	}
 	for _, d := range slices.SortedFunc(maps.Keys(erasable), paxos.Tie.Compare) {
-		a.requestErasure(d, erasable[d])
+		t.requestErasure(d, erasable[d])
 	}
-	if g.swept < tieParts {
+	if t.swept < tieParts {
 		return true
 	}
-	g.swept = 0
-	g.keys.endSweep()
+	t.swept = 0
+	t.keys.endSweep()
 	return false
 }
 
+// RestartSweep makes the next call of Sweep start a new pass.
+func (t *Tracker) RestartSweep() { t.swept = 0 }
+
 // requestErasure queues an Erasure for the entries tied to d, unless one is in progress.
-func (a *Acceptor) requestErasure(d paxos.Tie, w *watched) {
+func (t *Tracker) requestErasure(d paxos.Tie, w *watched) {
 	if w.erasing {
 		return
 	}
 	w.erasing = true
-	a.pendingErasures = append(a.pendingErasures, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
+	t.pendingErasures = append(t.pendingErasures, Erasure{Tie: d, Gone: w.gone, Keys: w.sorted(), of: w})
 }
 
 // Erasure asks the node to erase all entries with a tie that is gone or suspect. The node looks up
@@ -88,9 +90,9 @@ type Erasure struct {
 }
 
 // TakeErasures returns and clears the erasures requested since the last call.
-func (a *Acceptor) TakeErasures() []Erasure {
-	es := a.pendingErasures
-	a.pendingErasures = nil
+func (t *Tracker) TakeErasures() []Erasure {
+	es := t.pendingErasures
+	t.pendingErasures = nil
 	return es
 }
 
@@ -124,8 +126,8 @@ func (w *watched) sorted() []paxos.Key {
 }
 
 // StartMonitor starts to monitor a tied process whose monitoring was delegated to another member.
-func (a *Acceptor) StartMonitor(d paxos.Tie, out *paxos.Output) {
-	if w := a.ties.watched.get(d); w != nil && !w.monitored {
+func (t *Tracker) StartMonitor(d paxos.Tie, out *paxos.Output) {
+	if w := t.watched.get(d); w != nil && !w.monitored {
 		w.startMonitor(d, out)
 	}
 }

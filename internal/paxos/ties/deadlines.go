@@ -1,7 +1,7 @@
-package acceptor
+package ties
 
 // No single clock decides a deadline. A passed deadline is a suspicion, like a lost connection
-// (ties.evaluate), and the proposer's clock counts only through its local acceptor. Until the
+// (Tracker.evaluate), and the proposer's clock counts only through its local acceptor. Until the
 // deadline has passed on a quorum of clocks, every node returns the key and none can replace it.
 // The deciding clock is the only one at size 1, the slower one at size 2, and the second to reach
 // the deadline at size 3. If the clocks of a quorum jump, deadlines expire early or late by that
@@ -22,23 +22,23 @@ func (w *watched) Place() *int { return &w.place }
 
 // UntilDeadline returns the estimated milliseconds until the next deadline passes on the clocks of
 // a quorum, or false if there is no deadline.
-func (a *Acceptor) UntilDeadline(now int64) (left int64, any bool) {
-	d := &a.ties.watched.deadlines
+func (t *Tracker) UntilDeadline(now int64) (left int64, any bool) {
+	d := &t.watched.deadlines
 	if d.Len() == 0 {
 		return 0, false
 	}
-	return max(d.First().tie.Deadline-now+a.ties.ahead, 0), true
+	return max(d.First().tie.Deadline-now+t.ahead, 0), true
 }
 
 // Expire requests the erasure of entries whose deadline has passed: see TakeErasures. A quorum
 // decides whether they are erased; if it does not agree yet, a sweep retries.
-func (a *Acceptor) Expire(now int64) {
+func (t *Tracker) Expire(now int64) {
 	for range maxDeadlinesPerStep {
-		if left, any := a.UntilDeadline(now); !any || left > 0 {
+		if left, any := t.UntilDeadline(now); !any || left > 0 {
 			return
 		}
-		w := a.ties.watched.deadlines.First()
-		a.ties.watched.deadlines.Remove(w)
-		a.requestErasure(w.tie, w)
+		w := t.watched.deadlines.First()
+		t.watched.deadlines.Remove(w)
+		t.requestErasure(w.tie, w)
 	}
 }
