@@ -54,7 +54,7 @@ func (s *backupSource) selectQuorum(ctx context.Context) error {
 	for {
 		cfg, up := store.Reached()
 		s.cfg, s.members = cfg, nil
-		if cfg != nil && len(up) >= cfg.Quorum() && askQuorum(ctx, store, cfg, up, send, record) != nil {
+		if cfg != nil && len(up) >= cfg.Quorum() && askQuorum(ctx, store, cfg, up, quorumQuery{send: send, isUsable: record}) != nil {
 			return nil
 		}
 		if !sleep.For(ctx, quorumRetryDelay) {
@@ -81,7 +81,7 @@ func (s *backupSource) Inventories(ctx context.Context, from []paxos.Cursor) ([]
 		replies[i] = inv
 		return true
 	}
-	if askQuorum(ctx, s.bucket.store, s.cfg, slices.Clone(s.members), send, record) == nil {
+	if askQuorum(ctx, s.bucket.store, s.cfg, slices.Clone(s.members), quorumQuery{send: send, isUsable: record}) == nil {
 		return nil, fmt.Errorf("%w: a member does not respond, or the membership has changed", txn.ErrBackupInterrupted)
 	}
 	s.pages.recordProgress()

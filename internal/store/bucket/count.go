@@ -2,11 +2,9 @@ package bucket
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -33,13 +31,9 @@ func VisitTied(ctx context.Context, b *Bucket, start []byte, visit func(watch.Ev
 	return c.run(ctx)
 }
 
-const (
-	// countStreams is the number of requests that a long count has in flight, so that it does not
-	// wait for each round trip.
-	countStreams = 4
-	// lateCountWaits is the number of hedge delays after which a count asks all members.
-	lateCountWaits = 5
-)
+// countStreams is the number of requests that a long count has in flight, so that it does not wait
+// for each round trip.
+const countStreams = 4
 
 // counter runs a paxos.Count over all slots.
 type counter struct {
@@ -126,7 +120,6 @@ func (c *counter) members() (*paxos.Config, []paxos.NodeID) {
 	if cfg == nil || len(up) < cfg.Quorum() {
 		return nil, nil
 	}
-	c.bucket.store.moveSelfFirst(up)
 	return cfg, up
 }
 
@@ -135,66 +128,40 @@ func (c *counter) members() (*paxos.Config, []paxos.NodeID) {
 func (c *counter) compare(ctx context.Context, cfg *paxos.Config, members []paxos.NodeID, from, end int) (count *paxos.Count) {
 	request := c.request
 	request.From, request.End = from, end
-	c.ask(ctx, cfg, members, request, func(replies []paxos.Counted) bool {
-		count = paxos.NewCount(cfg.Quorum(), replies)
+	c.ask(ctx, cfg, members, request, func(replies []paxos.Body) bool {
+		count = paxos.NewCount(cfg.Quorum(), asCounts(replies))
 		return count.DisputedKeys <= maxStepWithoutValues // otherwise a member has probably missed writes
 	})
 	if count == nil || len(count.Disputed) == 0 {
 		return count
 	}
 	request.End, request.Listed = count.End, count.Disputed
-	replies := c.ask(ctx, cfg, members, request, func([]paxos.Counted) bool { return true })
+	replies := c.ask(ctx, cfg, members, request, nil)
 	if replies == nil {
 		return nil
 	}
-	count.AddKeys(replies)
+	count.AddKeys(asCounts(replies))
 	return count
 }
 
-// ask sends a request to members, and returns the replies of at least a quorum, or nil. From the
-// quorum on it passes the replies to suffice, and waits briefly for more while that returns false.
+// ask returns the replies of at least a quorum to a request, or nil: see quorumQuery.suffice.
 func (c *counter) ask(ctx context.Context, cfg *paxos.Config, members []paxos.NodeID, request paxos.CountRequest,
-	suffice func([]paxos.Counted) bool) (replies []paxos.Counted) {
-	query := c.bucket.store.Driver.QueryMembers(cfg)
-	defer query.Close()
-	asked := 0
-	send := func() {
-		for ; asked < cfg.Quorum() || asked < len(members) && c.asksAll.Load(); asked++ {
-			query.RequestCount(members[asked], request)
-		}
+	suffice func([]paxos.Body) bool) []paxos.Body {
+	return askQuorum(ctx, c.bucket.store, cfg, members, quorumQuery{
+		send: func(query *driver.MemberQuery, member paxos.NodeID) { query.RequestCount(member, request) },
+		isUsable: func(_ *driver.MemberQuery, env paxos.Envelope) bool {
+			_, isCount := env.Body.(paxos.Counted)
+			return isCount
+		},
+		suffice: suffice, isCostly: true, asksAll: &c.asksAll,
+	})
+}
+
+func asCounts(replies []paxos.Body) (counts []paxos.Counted) {
+	for _, body := range replies {
+		counts = append(counts, body.(paxos.Counted))
 	}
-	slow := time.NewTicker(hedgeDelay)
-	defer slow.Stop()
-	received := make(map[paxos.NodeID]paxos.Counted)
-	for waits := 0; len(received) < len(members); {
-		send()
-		select {
-		case env := <-query.Replies:
-			if reply, ok := env.Body.(paxos.Counted); ok && env.Epoch == cfg.Epoch && env.Cluster == cfg.Cluster {
-				received[env.From] = reply
-			}
-			if len(received) < cfg.Quorum() {
-				continue
-			}
-			replies = slices.Collect(maps.Values(received))
-			if suffice(replies) {
-				return replies
-			}
-			c.asksAll.Store(true)
-			slow.Reset(hedgeDelay)
-		case <-slow.C:
-			waits++
-			if waits == lateCountWaits {
-				c.asksAll.Store(true)
-			}
-			if replies != nil || waits == maxWaits || !c.bucket.store.isCurrent(cfg) {
-				return replies
-			}
-		case <-ctx.Done():
-			return nil
-		}
-	}
-	return replies
+	return counts
 }
 
 // read visits the live entries of some keys.

@@ -156,7 +156,7 @@ func (r *rangeReader) readIndexes(ctx context.Context) (replies []paxos.Range) {
 	}
 	request := l.rangeRequest(r.limit)
 	send := func(query *driver.MemberQuery, member paxos.NodeID) { query.RequestRange(member, request) }
-	for _, body := range askQuorum(ctx, s, cfg, up, send, nil) {
+	for _, body := range askQuorum(ctx, s, cfg, up, quorumQuery{send: send}) {
 		reply, _ := body.(paxos.Range)
 		if !reply.Indexed {
 			return nil
