@@ -119,7 +119,7 @@ var mutants = map[string]mutant.Mutant{
 		[]string{"-entities", "-faults=slow"}, repeatedIncrement + "|" + refusedIncrement},
 	"an entity's save that is not fenced": {
 		[]overlay.Edit{{File: "internal/entities/hosting/fenced/record.go", Old: "	if uncertain && errors.Is(err, status.ErrChanged) {\n", New: `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.tenure.Owner.Term()))
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.mandate.Owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `}},
@@ -128,7 +128,7 @@ var mutants = map[string]mutant.Mutant{
 		[]overlay.Edit{{File: "internal/entities/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
 		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
 	"an alarm without a hint": {
-		[]overlay.Edit{{File: "internal/entities/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.mandate.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},
 	"an alarm that fires by the local clock": {
 		[]overlay.Edit{{File: "internal/entities/hosting/alarm.go", Old: "now, _ := h.store.Driver.Clocks.QuorumTime()", New: "now := time.Now()"},

@@ -13,7 +13,7 @@ var hintSchedules = check{pkg: "../internal/entities/hosting/fenced", test: "^Te
 var entities = []fault{
 	{"an unfenced save",
 		one("internal/entities/hosting/fenced/record.go", "	if uncertain && errors.Is(err, status.ErrChanged) {\n", `	for errors.Is(err, status.ErrChanged) {
-		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.tenure.Owner.Term()))
+		a, uncertain, err = r.swap(a.Rev, next.Value(r.records.mandate.Owner.Term()))
 	}
 	if uncertain && errors.Is(err, status.ErrChanged) {
 `),
@@ -34,7 +34,7 @@ var entities = []fault{
 		one("internal/entities/hosting/fenced/record.go", "next.Alarm.Token = r.rev.Counter", "next.Alarm.Token = 1 << 62"),
 		hintSchedules, "an alarm has no hint"},
 	{"a remembered hint that keeps its rev",
-		one("internal/entities/hosting/fenced/hints.go", "return rs.overwrite(hint.Key(rs.tenure.Kind), failure.HintValue())", "a, err := rs.putHint(hint, failure)\n	return a.Rev, err"),
+		one("internal/entities/hosting/fenced/hints.go", "return rs.overwrite(hint.Key(rs.mandate.Kind), failure.HintValue())", "a, err := rs.putHint(hint, failure)\n	return a.Rev, err"),
 		hintSchedules, "a remembered entity has no hint"},
 	{"an alarm that fires without a read of its record",
 		one("internal/entities/hosting/fenced/record.go", "err == nil && a.Rev != r.rev", "false && a.Rev != r.rev"),

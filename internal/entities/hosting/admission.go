@@ -10,10 +10,10 @@ import (
 // cost far less than the last. Its methods are called with the host's mutex held.
 
 // queued returns the number of requests that no instance has begun.
-func (s *slot) queued() int {
-	n := s.waiting.len() + s.casts.len() + len(s.dismissals)
-	if s.instance != nil {
-		n += s.instance.inbox.len() + s.instance.skipped.len()
+func (e *hostedEntity) queued() int {
+	n := e.waiting.len() + e.casts.len() + len(e.dismissals)
+	if e.instance != nil {
+		n += e.instance.inbox.len() + e.instance.skipped.len()
 	}
 	return n
 }
@@ -22,18 +22,18 @@ func (s *slot) queued() int {
 // one even if other entities have used up the limits of the host. No backlog keeps out a delete,
 // which may have to end the callback that has caused it. Nor do the deletes that wait behind casts
 // keep out a forced one.
-func (s *slot) admits(a *attempt) bool {
+func (e *hostedEntity) admits(a *attempt) bool {
 	if a.Force {
-		return len(s.dismissals) < 2*maxEntityRequests
+		return len(e.dismissals) < 2*maxEntityRequests
 	}
 	if a.Op == Delete {
-		return len(s.dismissals) < maxEntityRequests
+		return len(e.dismissals) < maxEntityRequests
 	}
-	queued := s.queued()
-	if queued == 0 && s.machine.State() == lifecycle.Serving {
+	queued := e.queued()
+	if queued == 0 && e.machine.State() == lifecycle.Serving {
 		return true
 	}
-	return queued < maxEntityRequests && s.tenure.host.waiting.admits(&a.Request)
+	return queued < maxEntityRequests && e.mandate.host.waiting.admits(&a.Request)
 }
 
 // overloadTimeouts is the longest duration of an overload, in timeouts of the call that showed it.
@@ -58,15 +58,15 @@ func (o *overload) onEnded(a *attempt, now time.Time) {
 }
 
 // refusal returns the reply to a queued attempt that must not begin now, or "".
-func (s *slot) refusal(a *attempt, now time.Time) verdict {
+func (e *hostedEntity) refusal(a *attempt, now time.Time) verdict {
 	switch {
 	case a.answered:
 	case now.After(a.deadline): // its timer may be late
 		return unavailable
-	case a.Op == Once && a.Key.IsExpiredAt(s.tenure.host.store.Driver.Clocks.LatestTime()):
+	case a.Op == Once && a.Key.IsExpiredAt(e.mandate.host.store.Driver.Clocks.LatestTime()):
 		return expired // its verification has found no receipt
-	case (a.Op == Call || a.Op == Once) && !s.overload.admits(a, now):
-		s.tenure.host.stats.Refusals.Add(1)
+	case (a.Op == Call || a.Op == Once) && !e.overload.admits(a, now):
+		e.mandate.host.stats.Refusals.Add(1)
 		return busy
 	}
 	return ""

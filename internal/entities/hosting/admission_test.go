@@ -14,7 +14,7 @@ type simulatedCall struct{ arrival, cost, timeout time.Duration }
 
 // simulate serves calls in order, and counts their results.
 func simulate(calls []simulatedCall) map[verdict]int {
-	s := &slot{tenure: &tenure{host: &Host{stats: new(status.KindStats)}}}
+	e := &hostedEntity{mandate: &mandate{host: &Host{stats: new(status.KindStats)}}}
 	results, start := make(map[verdict]int), time.Unix(0, 0)
 	now := start
 	for _, c := range calls {
@@ -22,12 +22,12 @@ func simulate(calls []simulatedCall) map[verdict]int {
 		if a.arrivedAt.After(now) {
 			now = a.arrivedAt
 		}
-		if v := s.refusal(a, now); v != "" {
+		if v := e.refusal(a, now); v != "" {
 			results[v]++
 			continue
 		}
 		now = now.Add(c.cost)
-		s.overload.onEnded(a, now)
+		e.overload.onEnded(a, now)
 		if now.Before(a.deadline) {
 			results[succeeded]++
 		} else {
@@ -70,7 +70,7 @@ func TestOverloadEndsAlthoughQueueRemains(t *testing.T) {
 }
 
 func TestWaitingDeletesDoNotKeepOutForcedOne(t *testing.T) {
-	s := slot{dismissals: make([]*attempt, maxEntityRequests)}
+	s := entity{dismissals: make([]*attempt, maxEntityRequests)}
 	require.False(t, s.admits(&attempt{Request: Request{Op: Delete}}))
 	require.True(t, s.admits(&attempt{Request: Request{Op: Delete, Force: true}}))
 }

@@ -107,7 +107,7 @@ func (in *Instance) commit(state term.Raw, alarm *time.Time, w fenced.Writes) er
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()
-	isInInit := !in.hasSetAlarm && !in.slot.progressed
+	isInInit := !in.hasSetAlarm && !in.entity.progressed
 	if at := in.record.Meta().Alarm.At; isInInit && before.IsSet() && at > before.At {
 		in.postponedTo = at
 	}
@@ -159,7 +159,7 @@ func (in *Instance) changeTo(at time.Time) (fenced.AlarmChange, error) {
 // arm starts the timer for the hint of the saved alarm. It is called with the host's mutex held.
 func (in *Instance) arm() {
 	if a := in.record.Meta().Alarm; a.IsSet() && in.host.alarms {
-		in.checkAlarmAfter(min(time.UnixMilli(in.slot.alarmDelay.wakeOf(a)).Sub(in.host.now()), maxAlarmWait))
+		in.checkAlarmAfter(min(time.UnixMilli(in.entity.alarmDelay.wakeOf(a)).Sub(in.host.now()), maxAlarmWait))
 	}
 }
 
@@ -207,7 +207,7 @@ func (in *Instance) activateAlarm() bool {
 	h.mu.Lock()
 	defer h.unlock()
 	a := in.record.Meta().Alarm
-	if !in.awaitsAlarm() || !a.IsSet() || in.slot.alarmDelay.wakeOf(a) > h.now().UnixMilli() {
+	if !in.awaitsAlarm() || !a.IsSet() || in.entity.alarmDelay.wakeOf(a) > h.now().UnixMilli() {
 		in.arm()
 		return false
 	}

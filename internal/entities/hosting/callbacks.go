@@ -90,13 +90,13 @@ func (h *Host) checkCallbacks() {
 	for in := range h.inCallback {
 		c := &in.callback
 		if oldest == nil || c.began.Before(oldest.Began) {
-			oldest = &status.Callback{ID: in.slot.id, Method: c.method, Began: c.began}
+			oldest = &status.Callback{ID: in.entity.id, Method: c.method, Began: c.began}
 		}
 		if !c.isLogged && c.age() >= longCallbackAge {
 			long = append(long, in)
 		}
 		if in.blocksDelete() {
-			in.slot.progressed = false // drops the casts, each of which could block a successor
+			in.entity.progressed = false // drops the casts, each of which could block a successor
 			in.interrupt(errDeleted)
 		}
 	}
@@ -113,7 +113,7 @@ func logLongCallbacks(long []*Instance) {
 	for _, in := range long[:min(len(long), maxLoggedIDs)] {
 		in.callback.isLogged = true
 		in.Logger().Warn("callback is still running, and the entity's requests wait for it",
-			"method", in.callback.method, "after", in.callback.age(), "waiting", in.slot.queued(),
+			"method", in.callback.method, "after", in.callback.age(), "waiting", in.entity.queued(),
 			"hint", "give its I/O a timeout, or set Kind.Deadline unless it is a call; "+
 				"Kind.ForceDelete or \"entity KIND ID --delete --force\" ends it, but discards the state and the casts")
 	}
@@ -133,7 +133,7 @@ func (in *Instance) blocksDelete() bool {
 	mayKill := func(a *attempt) bool {
 		return a.Op == Delete && (a.Force || !needsForce) && !a.answered && time.Until(a.deadline) < deleteReserve
 	}
-	return in.callback.age() >= in.host.Shutdown && slices.ContainsFunc(in.slot.dismissals, mayKill)
+	return in.callback.age() >= in.host.Shutdown && slices.ContainsFunc(in.entity.dismissals, mayKill)
 }
 
 // interrupt kills the instance, and abandons its callback unless that returns soon.
@@ -182,12 +182,12 @@ func (in *Instance) liftDeadline() {
 
 // blockerOf returns the callback that keeps an entity on this host from replying, or nil.
 func (h *Host) blockerOf(id string) *longCallback {
-	if h.tenure == nil {
+	if h.mandate == nil {
 		return nil
 	}
-	s := h.tenure.slots[id]
-	if s == nil || s.instance == nil || s.instance.callback.age() < minCauseAge {
+	e := h.mandate.entities[id]
+	if e == nil || e.instance == nil || e.instance.callback.age() < minCauseAge {
 		return nil
 	}
-	return &longCallback{method: s.instance.callback.method, age: s.instance.callback.age()}
+	return &longCallback{method: e.instance.callback.method, age: e.instance.callback.age()}
 }

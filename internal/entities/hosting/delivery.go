@@ -53,7 +53,7 @@ func (in *Instance) take(waiting *queue) {
 		a := waiting.first()
 		isCast := a.Op == Cast || a.Op == castBatch
 		if delay := in.castDelay(); isCast && delay > 0 {
-			in.resetTimer(&in.roomTimer, delay, func(in *Instance) { in.slot.dispatch() })
+			in.resetTimer(&in.roomTimer, delay, func(in *Instance) { in.entity.dispatch() })
 			return
 		}
 		waiting.remove(a)
@@ -65,7 +65,7 @@ func (in *Instance) take(waiting *queue) {
 		case a.Op == Start:
 			h.answer(a, in.startOutcome(a))
 		case a.Op == Mail:
-			in.slot.tenure.onNotified(&a.Request)
+			in.entity.mandate.onNotified(&a.Request)
 			h.answer(a, acknowledged)
 		case a.fault != "":
 			h.answer(a, outcome{verdict: a.fault})
@@ -98,10 +98,10 @@ func (in *Instance) queueCast(a *attempt) {
 // canMove reports whether a requested move has nothing left to wait for, except for a running
 // callback. The calls that the instance has not begun go to its successor.
 func (in *Instance) canMove() bool {
-	s := in.slot
-	return s.machine.AwaitsQuiet() &&
-		(len(in.calls) == 0 || s.tenure.phase == hurrying) &&
-		(in.queuedCasts == 0 || s.handsOverCasts())
+	e := in.entity
+	return e.machine.AwaitsQuiet() &&
+		(len(in.calls) == 0 || e.mandate.phase == hurrying) &&
+		(in.queuedCasts == 0 || e.handsOverCasts())
 }
 
 // isBusy reports whether the instance has a request that it has not finished.
@@ -114,7 +114,7 @@ func (in *Instance) mustExit() bool { return in.stopping && (in.hurried || !in.i
 func (in *Instance) onAnswered(a *attempt) {
 	delete(in.calls, a)
 	now := time.Now()
-	in.slot.overload.onEnded(a, now)
+	in.entity.overload.onEnded(a, now)
 	if a.Op.isCall() {
 		in.host.count(a, a.outcome.result(), now)
 	}
@@ -128,11 +128,11 @@ func (in *Instance) hasNextRequest() bool {
 
 // popNext removes and returns the first request of the inbox that may begin, or nil.
 func (in *Instance) popNext(now time.Time) *attempt {
-	s := in.slot
-	beginsCalls := s.tenure.phase == serving || !s.machine.IsLeaving()
+	e := in.entity
+	beginsCalls := e.mandate.phase == serving || !e.machine.IsLeaving()
 	for in.hasNextRequest() {
 		a := in.inbox.pop()
-		switch v := s.refusal(a, now); {
+		switch v := e.refusal(a, now); {
 		case v != "":
 			in.host.answer(a, outcome{verdict: v})
 		case a.Op.isCall() && !beginsCalls:
@@ -147,7 +147,7 @@ func (in *Instance) popNext(now time.Time) *attempt {
 
 // begin records that the callback of a request runs next.
 func (in *Instance) begin(a *attempt) {
-	in.handling, in.slot.progressed = a, true
+	in.handling, in.entity.progressed = a, true
 	if a.hold != nil {
 		a.beginHeld()
 	}
@@ -168,7 +168,7 @@ func (in *Instance) begin(a *attempt) {
 // endRequest follows that callback, or a turn without a request.
 func (in *Instance) endRequest() {
 	if in.handling != nil && !in.sharesSave { // the estimate is for casts, which wait for their saves
-		in.slot.times.add(time.Since(in.begunAt))
+		in.entity.times.add(time.Since(in.begunAt))
 	}
 	if in.handling != nil && in.handling.Op == dueMessage {
 		in.chargeMessage(time.Since(in.begunAt))
@@ -176,22 +176,22 @@ func (in *Instance) endRequest() {
 	in.handling, in.sharesSave = nil, false
 	in.endCallback()
 	if in.inbox.len() == 0 {
-		in.slot.overload = overload{}
+		in.entity.overload = overload{}
 	}
-	in.slot.dispatch() // a cast may wait for room
+	in.entity.dispatch() // a cast may wait for room
 }
 
-// returnCalls moves the calls that the process has not begun back to the slot. It drops a queued
-// alarm, which the successor finds in the record.
+// returnCalls moves the calls that the process has not begun back to the hosted entity. It drops a
+// queued alarm, which the successor finds in the record.
 func (in *Instance) returnCalls() {
 	for in.skipped.len() > 0 {
-		in.slot.waiting.push(in.skipped.pop())
+		in.entity.waiting.push(in.skipped.pop())
 	}
 	for range in.inbox.len() {
 		switch a := in.inbox.pop(); a.Op {
 		case Call, Once, dueMessage, Fire, Retry:
 			a.release()
-			in.slot.waiting.push(a)
+			in.entity.waiting.push(a)
 		case Cast:
 			in.inbox.push(a)
 		}
@@ -202,7 +202,7 @@ func (in *Instance) returnCalls() {
 func (in *Instance) settle() {
 	in.returnCalls()
 	for in.inbox.len() > 0 {
-		in.slot.casts.push(in.inbox.pop())
+		in.entity.casts.push(in.inbox.pop())
 	}
 	for a := range in.calls {
 		in.host.answer(a, outcome{verdict: indeterminate})
@@ -222,16 +222,16 @@ func (in *Instance) next() (a *attempt, from gen.ServerFrom, exit bool) {
 	defer h.unlock()
 	if in.awaitsIdleCheck && !in.hasNextStep() {
 		in.awaitsIdleCheck = false
-		in.slot.stopIfIdle(in)
+		in.entity.stopIfIdle(in)
 	}
 	if in.mustExit() || in.isFenced() {
 		return nil, from, true
 	}
 	// A move begins only here, because no callback may run while the entity refuses casts. A
 	// message of the process to itself may be the next step of a job, and cannot be handed over.
-	continuesJob := in.hasNextStep() && in.slot.tenure.phase != hurrying
+	continuesJob := in.hasNextStep() && in.entity.mandate.phase != hurrying
 	if in.canMove() && !continuesJob {
-		in.slot.step(lifecycle.Quiet)
+		in.entity.step(lifecycle.Quiet)
 		return nil, from, true
 	}
 	in.begunAt = time.Now()
@@ -275,10 +275,10 @@ func (in *Instance) reject(a *attempt, err error) {
 	in.host.answer(a, outcome{verdict: badRequest})
 }
 
-// isFenced reports whether the instance's memory may differ from the store, or its tenure has
+// isFenced reports whether the instance's memory may differ from the store, or its mandate has
 // killed it.
 func (in *Instance) isFenced() bool {
-	return in.record.Failure() != nil || in.slot.tenure.running.Err() != nil
+	return in.record.Failure() != nil || in.entity.mandate.running.Err() != nil
 }
 
 // outcomeOf converts the reply to a call.
@@ -293,7 +293,7 @@ func (in *Instance) outcomeOfEncoded(value term.Raw, err error) outcome {
 		err = fmt.Errorf("it has %d bytes, and the limit is %d", len(value), maxPayloadBytes)
 	}
 	if err != nil {
-		in.host.log().Error("cannot send the reply of an entity", "id", in.slot.id, "err", err)
+		in.host.log().Error("cannot send the reply of an entity", "id", in.entity.id, "err", err)
 		return outcome{verdict: indeterminate}
 	}
 	return outcome{verdict: succeeded, value: value}

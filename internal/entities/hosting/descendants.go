@@ -36,9 +36,9 @@ func (in *Instance) stopDescendants() {
 	ctx, cancel := context.WithTimeout(h.alive, h.Shutdown)
 	defer cancel()
 	left := in.tree.Stop(ctx, lossTimeout, bucket.Shared[ergoext.Scanner](h.store))
-	if len(left) > 0 && !in.slot.tenure.isOver() {
+	if len(left) > 0 && !in.entity.mandate.isOver() {
 		h.log().Warn("processes of an instance did not stop in time, and may overlap its successor",
-			append(in.slot.logID(), "processes", len(left), "example", left[0].Self().String(), "limit", h.Shutdown,
+			append(in.entity.logID(), "processes", len(left), "example", left[0].Self().String(), "limit", h.Shutdown,
 				"hint", "check their callbacks and Terminate")...)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
-// A dismissal is a request with the operation Stop or Delete. The slot serves it without an
-// instance, so it also works for an entity whose Init fails. It is in no queue, because it takes
+// A dismissal is a request with the operation Stop or Delete. The hosted entity serves it without
+// an instance, so it also works for an entity whose Init fails. It is in no queue, because it takes
 // effect even after its timeout.
 
 func (op Op) isDismissal() bool { return op == Stop || op == Delete }
@@ -62,11 +62,11 @@ func (r *Request) parseDeletePayload(payload []byte) {
 }
 
 // dismiss releases or deletes the record, and then answers the dismissals that have arrived so far.
-func (s *slot) dismiss() {
-	h, r, dismissals := s.tenure.host, s.record, s.dismissals
-	s.dismissals = nil
-	s.dropCasts()
-	reschedule := s.takeFailedAlarm()
+func (e *hostedEntity) dismiss() {
+	h, r, dismissals := e.mandate.host, e.record, e.dismissals
+	e.dismissals = nil
+	e.dropCasts()
+	reschedule := e.takeFailedAlarm()
 	go func() {
 		var err error
 		if slices.ContainsFunc(dismissals, isDelete) {
@@ -78,7 +78,7 @@ func (s *slot) dismiss() {
 		// No instance runs before the release, so none can replace a timer with the next one.
 		mustDrop := err == nil && slices.ContainsFunc(dismissals, dropsMessages)
 		if mustDrop {
-			err = s.tenure.messages.DropAll(s.tenure.running, s.id)
+			err = e.mandate.messages.DropAll(e.mandate.running, e.id)
 		}
 		o := acknowledged
 		if err != nil {
@@ -90,34 +90,34 @@ func (s *slot) dismiss() {
 			h.answer(a, o)
 		}
 		if mustDrop {
-			s.dropNotifications()
+			e.dropNotifications()
 		}
-		s.step(lifecycle.Released)
+		e.step(lifecycle.Released)
 	}()
 }
 
 // dropNotifications acknowledges the waiting notifications, whose repetitions would start the
 // entity again. Polls find any message that is still pending.
-func (s *slot) dropNotifications() {
-	for _, a := range slices.Collect(s.waiting.all) {
+func (e *hostedEntity) dropNotifications() {
+	for _, a := range slices.Collect(e.waiting.all) {
 		if a.Op == Mail {
-			s.tenure.host.answer(a, acknowledged)
+			e.mandate.host.answer(a, acknowledged)
 		}
 	}
 }
 
 // awaitsDelete reports whether a delete has arrived. It is called without the host's mutex.
-func (s *slot) awaitsDelete() bool {
-	h := s.tenure.host
+func (e *hostedEntity) awaitsDelete() bool {
+	h := e.mandate.host
 	h.mu.Lock()
 	defer h.unlock()
-	return slices.ContainsFunc(s.dismissals, isDelete)
+	return slices.ContainsFunc(e.dismissals, isDelete)
 }
 
-// refuseDismissals answers the dismissals for which the slot cannot get the record.
-func (s *slot) refuseDismissals(o outcome) {
-	for _, a := range s.dismissals {
-		s.tenure.host.answer(a, o)
+// refuseDismissals answers the dismissals for which the hosted entity cannot get the record.
+func (e *hostedEntity) refuseDismissals(o outcome) {
+	for _, a := range e.dismissals {
+		e.mandate.host.answer(a, o)
 	}
-	s.dismissals = nil
+	e.dismissals = nil
 }

@@ -32,17 +32,17 @@ const (
 const announceWait = 2 * time.Second
 
 // drain moves all entities to other hosts, within the shutdown time.
-func (t *tenure) drain() {
-	h := t.host
-	ctx, cancel := context.WithTimeout(t.held, h.Shutdown)
+func (m *mandate) drain() {
+	h := m.host
+	ctx, cancel := context.WithTimeout(m.held, h.Shutdown)
 	defer cancel()
 	orderly, cancelOrderly := context.WithTimeout(ctx, h.Shutdown-h.Shutdown/4)
 	defer cancelOrderly()
-	defer time.AfterFunc(h.Shutdown/3, func() { t.enterPhase(closing) }).Stop()
+	defer time.AfterFunc(h.Shutdown/3, func() { m.enterPhase(closing) }).Stop()
 	announcing, onAnnounced := context.WithTimeout(orderly, announceWait)
 	go func() {
 		defer onAnnounced()
-		t.announceDrain(ctx)
+		m.announceDrain(ctx)
 	}()
 	<-announcing.Done()
 
@@ -50,61 +50,61 @@ func (t *tenure) drain() {
 	// this omits.
 	var restarts errgroup.Group
 	restarts.SetLimit(4 * maxConcurrent)
-	moveAll(orderly, t.snapshot(), func(s *slot) {
-		if s.isMisplaced() {
+	moveAll(orderly, m.snapshot(), func(e *hostedEntity) {
+		if e.isMisplaced() {
 			restarts.TryGo(func() error {
-				h.restart(ctx, s.id, nil)
+				h.restart(ctx, e.id, nil)
 				return nil
 			})
 		}
 	})
-	t.awaitEmpty(orderly)
+	m.awaitEmpty(orderly)
 
-	t.enterPhase(hurrying)
-	t.awaitEmpty(ctx)
-	if !t.isOver() {
-		t.abandon()
+	m.enterPhase(hurrying)
+	m.awaitEmpty(ctx)
+	if !m.isOver() {
+		m.abandon()
 	}
-	t.logLostCasts()
+	m.logLostCasts()
 }
 
 // announceDrain sets the host key to draining, so that other hosts take the entities. It retries
 // while the store is overloaded, until ctx is done.
-func (t *tenure) announceDrain(ctx context.Context) {
-	err := t.set(ctx, entitykey.Draining)
+func (m *mandate) announceDrain(ctx context.Context) {
+	err := m.set(ctx, entitykey.Draining)
 	for errors.Is(err, status.ErrBusy) && sleep.Jittered(ctx, pollInterval) {
-		err = t.set(ctx, entitykey.Draining)
+		err = m.set(ctx, entitykey.Draining)
 	}
 	isFinished := errors.Is(ctx.Err(), context.Canceled)
-	if err != nil && !isFinished && !t.isOver() {
-		t.host.log().Warn("cannot announce the drain; requests wait until it is over", "err", err)
+	if err != nil && !isFinished && !m.isOver() {
+		m.host.log().Warn("cannot announce the drain; requests wait until it is over", "err", err)
 	}
 }
 
 // enterPhase applies a phase to the moves that have begun. The last phase begins all others.
-func (t *tenure) enterPhase(phase drainPhase) {
-	h := t.host
+func (m *mandate) enterPhase(phase drainPhase) {
+	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
-	if phase < t.phase { // a late timer
+	if phase < m.phase { // a late timer
 		return
 	}
-	t.phase, t.isCountingLosses = phase, phase == hurrying
-	for _, s := range t.slots {
-		if phase == hurrying || s.machine.IsLeaving() {
-			s.step(lifecycle.Misplaced)
+	m.phase, m.isCountingLosses = phase, phase == hurrying
+	for _, e := range m.entities {
+		if phase == hurrying || e.machine.IsLeaving() {
+			e.step(lifecycle.Misplaced)
 		}
-		if phase == hurrying && s.instance != nil {
-			s.instance.hurry()
+		if phase == hurrying && e.instance != nil {
+			e.instance.hurry()
 		}
 	}
 }
 
 // awaitEmpty waits until the current entities have left the host, or ctx is done.
-func (t *tenure) awaitEmpty(ctx context.Context) {
-	for _, s := range t.snapshot() {
+func (m *mandate) awaitEmpty(ctx context.Context) {
+	for _, e := range m.snapshot() {
 		select {
-		case <-s.removed:
+		case <-e.removed:
 		case <-ctx.Done():
 		}
 	}
@@ -114,16 +114,16 @@ func (t *tenure) awaitEmpty(ctx context.Context) {
 const maxLoggedIDs = 10
 
 // abandon kills the instances that have not stopped within the drain, and logs them.
-func (t *tenure) abandon() {
-	h := t.host
+func (m *mandate) abandon() {
+	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
-	t.kill()
+	m.kill()
 	var ids []string
-	for id, s := range t.slots {
-		if s.instance != nil {
+	for id, e := range m.entities {
+		if e.instance != nil {
 			ids = append(ids, id)
-			s.instance.end(lifecycle.Crashed, "kill")
+			e.instance.end(lifecycle.Crashed, "kill")
 		}
 	}
 	if len(ids) > 0 {
@@ -133,16 +133,16 @@ func (t *tenure) abandon() {
 }
 
 // logLostCasts logs the number of acknowledged casts for which the drain had no time.
-func (t *tenure) logLostCasts() {
-	h := t.host
+func (m *mandate) logLostCasts() {
+	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
-	for _, s := range t.slots {
-		s.dropCasts()
+	for _, e := range m.entities {
+		e.dropCasts()
 	}
-	t.isCountingLosses = false
-	if t.lostCasts > 0 {
-		h.log().Warn("the drain ran out of time, so acknowledged casts are lost", "casts", t.lostCasts,
+	m.isCountingLosses = false
+	if m.lostCasts > 0 {
+		h.log().Warn("the drain ran out of time, so acknowledged casts are lost", "casts", m.lostCasts,
 			"shutdown", h.Shutdown, "hint", "raise Kind.Shutdown")
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // The failure of a callback is logged where it happens, because the stack is gone afterwards, and
-// because the instance may be stopping or abandoned. slot.logEnd logs all other failures.
+// because the instance may be stopping or abandoned. hostedEntity.logEnd logs all other failures.
 
 // The log messages of failures.
 const (
@@ -44,7 +44,7 @@ func (in *Instance) logError(message string, err error) {
 
 func (in *Instance) logFailure(message string, attributes ...any) {
 	in.isFailureLogged.Store(true)
-	in.host.log().Error(message, append(in.slot.logID(), attributes...)...)
+	in.host.log().Error(message, append(in.entity.logID(), attributes...)...)
 }
 
 // loggingServer logs the failures of a gen.Server's handlers. ergo runs each in a goroutine of its

@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// This file connects a tenure to its messages.Feeder.
+// This file connects a mandate to its messages.Feeder.
 
 const (
 	// entityAttempts is how many messages wait in the inbox of an entity without Batch. Their reads
@@ -43,15 +43,15 @@ func (h *Host) Messages(ctx context.Context) (messages.Store, error) {
 }
 
 // feedMessages polls for messages, and delivers them until ctx is canceled.
-func (t *tenure) feedMessages(ctx context.Context) {
-	h := t.host
+func (m *mandate) feedMessages(ctx context.Context) {
+	h := m.host
 	attempts := entityAttempts
 	if h.code.Batch {
 		attempts = maxVerified
 	}
-	feeder := messages.NewFeeder(ctx, t.messages, t, attempts)
+	feeder := messages.NewFeeder(ctx, m.messages, m, attempts)
 	h.mu.Lock()
-	t.feeder = feeder
+	m.feeder = feeder
 	h.unlock()
 	h.poll(ctx, messages.PollOverlap, new(atomic.Bool), feeder.Poll)
 }
@@ -78,22 +78,22 @@ func (h *Host) ticketOf(id string, p entitykey.Position) entitykey.Ticket {
 }
 
 // Locate implements messages.Host.
-func (t *tenure) Locate(id string) (isLocal, isRunning bool) {
-	h := t.host
-	if t.instanceOf(id) != nil {
+func (m *mandate) Locate(id string) (isLocal, isRunning bool) {
+	h := m.host
+	if m.instanceOf(id) != nil {
 		return true, true
 	}
 	return h.members.Load().place(id, anyVersion) == h.self, false
 }
 
 // Attempt implements messages.Host.
-func (t *tenure) Attempt(ticket entitykey.Ticket, ended messages.Ended) messages.Outcome {
-	h, deadline := t.host, time.Now().Add(maxTimeout) // no caller waits for a message
-	o := h.try(t.running, h.self, Request{Op: dueMessage, ID: ticket.ID, position: ticket.Position, ended: ended}, deadline, deadline)
+func (m *mandate) Attempt(ticket entitykey.Ticket, ended messages.Ended) messages.Outcome {
+	h, deadline := m.host, time.Now().Add(maxTimeout) // no caller waits for a message
+	o := h.try(m.running, h.self, Request{Op: dueMessage, ID: ticket.ID, position: ticket.Position, ended: ended}, deadline, deadline)
 	if o.verdict == moved {
 		// That host has the entity, or the version of its state. If it is not repeatable, the
 		// message waits without a failure.
-		o = h.route(t.running, newNotification(ticket.ID, ticket.Append(nil)), time.Now().Add(DefaultTimeout))
+		o = h.route(m.running, newNotification(ticket.ID, ticket.Append(nil)), time.Now().Add(DefaultTimeout))
 		if o.verdict != startFailed {
 			return messages.Postpone(forwardDelay)
 		}
@@ -101,7 +101,7 @@ func (t *tenure) Attempt(ticket entitykey.Ticket, ended messages.Ended) messages
 	switch {
 	case o.verdict == obstructed:
 		return *o.obstacle
-	case o.verdict == unavailable, o.verdict == busy, o.verdict != succeeded && t.isOver():
+	case o.verdict == unavailable, o.verdict == busy, o.verdict != succeeded && m.isOver():
 		return messages.Postpone(messages.RetryDelay)
 	case o.verdict != succeeded:
 		return h.onMessageFailed(ticket, o.err().Error())

@@ -57,7 +57,7 @@ func (in *Instance) hasReached(at int64) bool {
 }
 
 // fire calls the callback, and then ends the alarm or schedules its next attempt. If the instance
-// fails meanwhile, in.firing stays set, and the slot schedules that attempt.
+// fails meanwhile, in.firing stays set, and the hosted entity schedules that attempt.
 func (in *Instance) fire(alarm entitykey.Alarm, callback func() error) (result etf.Term, _ gen.ServerStatus) {
 	h := in.host
 	if err := in.record.Confirm(); err != nil { // a successor may have canceled the alarm
@@ -79,7 +79,7 @@ func (in *Instance) fire(alarm entitykey.Alarm, callback func() error) (result e
 	var failure entitykey.Failure
 	result = etf.Atom(succeeded)
 	if isAlarmFailure(status) {
-		next, failure = in.slot.onAlarmFailed(alarm, status.Error(), fenced.IsFull(status))
+		next, failure = in.entity.onAlarmFailed(alarm, status.Error(), fenced.IsFull(status))
 		result, status = etf.Tuple{AlarmFailed, []byte(status.Error())}, nil
 	}
 	if err := in.afterAlarmChange(alarm, in.record.ReplaceAlarm(alarm, next, failure)); err != nil {
@@ -110,14 +110,14 @@ func (in *Instance) setFiring(alarm entitykey.Alarm) {
 
 // onAlarmFailed logs and counts a failure, and returns the alarm with the time of its next attempt,
 // and the failure for its hint. It does not need the mutex.
-func (s *slot) onAlarmFailed(a entitykey.Alarm, reason string, lacksRoom bool) (entitykey.Alarm, entitykey.Failure) {
-	h := s.tenure.host
+func (e *hostedEntity) onAlarmFailed(a entitykey.Alarm, reason string, lacksRoom bool) (entitykey.Alarm, entitykey.Failure) {
+	h := e.mandate.host
 	delay := alarmBackoff(a.Failures)
 	h.stats.FailedAlarms.Add(1)
 	if lacksRoom {
-		s.logRefusal(reason)
+		e.logRefusal(reason)
 	} else {
-		h.log().Warn("alarm failed, and will be repeated", "id", s.id, "err", reason, "failures", a.Failures+1, "delay", delay)
+		h.log().Warn("alarm failed, and will be repeated", "id", e.id, "err", reason, "failures", a.Failures+1, "delay", delay)
 	}
 	now := h.now()
 	next := entitykey.Alarm{At: a.At, Wake: max(a.At, now.Add(delay).UnixMilli()), Failures: a.Failures + 1}
@@ -138,35 +138,35 @@ func NominalBackoff(earlier uint64) time.Duration {
 	return min(minAlarmBackoff<<min(earlier, maxShift), maxAlarmBackoff)
 }
 
-// noteFailedAlarm passes the alarm that the instance has failed to handle, if any, to its slot.
-// reason is why the instance has ended. It is called with the host's mutex held.
+// noteFailedAlarm passes the alarm that the instance has failed to handle, if any, to its hosted
+// entity. reason is why the instance has ended. It is called with the host's mutex held.
 func (in *Instance) noteFailedAlarm(reason string) {
-	s := in.slot
+	e := in.entity
 	if err := in.record.Failure(); !errors.Is(err, errEnded) { // an abandoned instance has only "kill"
 		reason = err.Error()
 	} else if text := in.panicText.Load(); text != nil && reason == errPanic.Error() {
 		reason = *text
 	}
-	s.failedAlarm, s.alarmError = in.firing, reason
+	e.failedAlarm, e.alarmError = in.firing, reason
 	if a := in.record.Meta().Alarm; !in.hasStarted && in.host.isSoon(a) {
 		// Otherwise each poll would repeat the start.
-		s.failedAlarm, s.alarmError = a, outcome{verdict: startFailed, text: reason}.err().Error()
+		e.failedAlarm, e.alarmError = a, outcome{verdict: startFailed, text: reason}.err().Error()
 	}
 }
 
 // takeFailedAlarm returns a function that schedules the next attempt of the alarm that the last
 // instance has failed to handle, if any. It must run before the next claim or the release.
-func (s *slot) takeFailedAlarm() (reschedule func()) {
-	r, failed, reason, lacksRoom := s.record, s.failedAlarm, s.alarmError, s.lacksRoom
-	s.failedAlarm = entitykey.Alarm{}
+func (e *hostedEntity) takeFailedAlarm() (reschedule func()) {
+	r, failed, reason, lacksRoom := e.record, e.failedAlarm, e.alarmError, e.lacksRoom
+	e.failedAlarm = entitykey.Alarm{}
 	return func() {
 		if !failed.IsSet() {
 			return
 		}
-		next, failure := s.onAlarmFailed(failed, reason, lacksRoom)
+		next, failure := e.onAlarmFailed(failed, reason, lacksRoom)
 		// After another error the alarm stays due.
 		if err := r.ReplaceAlarm(failed, next, failure); fenced.IsFull(err) {
-			s.delayAlarm(failed)
+			e.delayAlarm(failed)
 		}
 	}
 }

@@ -18,11 +18,11 @@ const (
 
 // logRefusal counts a start, a save or an alarm that has failed for lack of room. It logs their
 // number since the last line, because a full cluster refuses all entities for the same cause.
-func (s *slot) logRefusal(reason string) {
-	h := s.tenure.host
+func (e *hostedEntity) logRefusal(reason string) {
+	h := e.mandate.host
 	h.unloggedRefusals.Add(1)
 	if h.mayLog(fullMessage, fullLogInterval) {
-		h.log().Error(fullMessage, append(s.logID(), "err", reason, "refusals", h.unloggedRefusals.Swap(0))...)
+		h.log().Error(fullMessage, append(e.logID(), "err", reason, "refusals", h.unloggedRefusals.Swap(0))...)
 	}
 }
 
@@ -54,16 +54,16 @@ func (in *Instance) refuseCallsAsFull(isUnsaved func(*attempt) bool) {
 }
 
 // failedStart returns the reply after a failed claim or start.
-func (s *slot) failedStart(reason string) outcome {
-	if s.lacksRoom {
+func (e *hostedEntity) failedStart(reason string) outcome {
+	if e.lacksRoom {
 		return outcome{verdict: full}
 	}
 	return outcome{verdict: startFailed, text: reason}
 }
 
 // alarmDelay is the backoff of an alarm whose next time a full cluster has refused to store. The
-// record shows that alarm as due, so the entity stays on its host, where only the slot has the
-// delay.
+// record shows that alarm as due, so the entity stays on its host, where only the hosted entity has
+// the delay.
 type alarmDelay struct {
 	alarm entitykey.Alarm
 	// until is the time of the next attempt, in Unix milliseconds.
@@ -80,8 +80,8 @@ func (d alarmDelay) wakeOf(a entitykey.Alarm) int64 {
 }
 
 // delayAlarm starts or extends the alarmDelay. It takes the mutex.
-func (s *slot) delayAlarm(a entitykey.Alarm) {
-	h, d := s.tenure.host, &s.alarmDelay
+func (e *hostedEntity) delayAlarm(a entitykey.Alarm) {
+	h, d := e.mandate.host, &e.alarmDelay
 	h.mu.Lock()
 	defer h.unlock()
 	if d.alarm != a {
@@ -99,7 +99,7 @@ func (s *slot) delayAlarm(a entitykey.Alarm) {
 // the instance's memory valid.
 func (in *Instance) afterAlarmChange(a entitykey.Alarm, err error) error {
 	if fenced.IsFull(err) {
-		in.slot.delayAlarm(a)
+		in.entity.delayAlarm(a)
 		return nil
 	}
 	return in.afterSave(err)

@@ -100,7 +100,7 @@ func (t *typedInstance) awaitsGroup() bool {
 	}
 	next := t.inbox.first()
 	isFull := len(t.groups) > 2 || len(t.groups) == 2 && len(t.groups[1].replies) >= maxGroupCalls
-	return isFull || t.slot.machine.IsLeaving() || next != nil && !next.Op.isCall()
+	return isFull || t.entity.machine.IsLeaving() || next != nil && !next.Op.isCall()
 }
 
 // The following methods take the mutex.

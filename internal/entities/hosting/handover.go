@@ -14,42 +14,43 @@ import (
 
 // handsOverCasts reports whether the entity leaves with its casts, instead of handling them first.
 // It is called with the host's mutex held.
-func (s *slot) handsOverCasts() bool {
-	phase, isOwnedElsewhere := s.tenure.phase, s.owner != etf.Pid{}
-	return phase == hurrying || (phase == closing || isOwnedElsewhere) && s.belongsElsewhere()
+func (e *hostedEntity) handsOverCasts() bool {
+	phase, isOwnedElsewhere := e.mandate.phase, e.owner != etf.Pid{}
+	return phase == hurrying || (phase == closing || isOwnedElsewhere) && e.belongsElsewhere()
 }
 
 // handOver sends the casts to the next host, and calls release. Casts that remain are lost.
-func (s *slot) handOver(release func()) {
-	id := s.id
-	v := s.sendCasts(maxEntityRequests, func(casts []term.Raw) Request { return newBatch(adopt, id, casts) })
+func (e *hostedEntity) handOver(release func()) {
+	id := e.id
+	v := e.sendCasts(maxEntityRequests, func(casts []term.Raw) Request { return newBatch(adopt, id, casts) })
 	release()
 	if v != badRequest {
 		return
 	}
-	s.tenure.host.log().Warn("the next host cannot adopt the casts of a moving entity, so newer requests may overtake them",
+	e.mandate.host.log().Warn("the next host cannot adopt the casts of a moving entity, so newer requests may overtake them",
 		"id", id, "hint", "upgrade all hosts of the kind")
-	s.sendCasts(1, func(casts []term.Raw) Request { return Request{Op: Cast, ID: id, Payload: casts[0]} })
+	e.sendCasts(1, func(casts []term.Raw) Request { return Request{Op: Cast, ID: id, Payload: casts[0]} })
 }
 
-// sendCasts sends the slot's casts, up to limit in each request, until one fails. They stay in the
-// slot until they are acknowledged, so that a drain that times out counts them as lost.
-func (s *slot) sendCasts(limit int, requestFor func([]term.Raw) Request) verdict {
-	h := s.tenure.host
+// sendCasts sends the hosted entity's casts, up to limit in each request, until one fails. They
+// stay in the hosted entity until they are acknowledged, so that a drain that times out counts them
+// as lost.
+func (e *hostedEntity) sendCasts(limit int, requestFor func([]term.Raw) Request) verdict {
+	h := e.mandate.host
 	h.mu.Lock()
 	defer h.unlock()
-	for s.casts.len() > 0 {
-		casts, version := firstBatch(s.casts.all, limit), s.meta().Version
+	for e.casts.len() > 0 {
+		casts, version := firstBatch(e.casts.all, limit), e.meta().Version
 		h.unlock()
 		r := requestFor(casts)
 		r.version = version
-		o := h.route(s.tenure.running, r, time.Now().Add(h.Shutdown))
+		o := h.route(e.mandate.running, r, time.Now().Add(h.Shutdown))
 		h.mu.Lock()
 		if o.verdict != succeeded {
 			return o.verdict
 		}
 		for range casts {
-			s.casts.pop()
+			e.casts.pop()
 		}
 	}
 	return succeeded
@@ -57,21 +58,21 @@ func (s *slot) sendCasts(limit int, requestFor func([]term.Raw) Request) verdict
 
 // adopt takes the casts of an entity from its previous host. The limits do not apply, because the
 // casts have been acknowledged within those of that host. It is called with the mutex held.
-func (t *tenure) adopt(a *attempt) {
-	h, s := t.host, t.slots[a.ID]
-	if !t.isAccepting() || s == nil && !h.isHomeOf(a.ID) || s != nil && !s.machine.CanAdopt() {
+func (m *mandate) adopt(a *attempt) {
+	h, e := m.host, m.entities[a.ID]
+	if !m.isAccepting() || e == nil && !h.isHomeOf(a.ID) || e != nil && !e.machine.CanAdopt() {
 		h.answer(a, outcome{verdict: unavailable})
 		return
 	}
-	if s == nil {
-		s = t.newSlot(a.ID)
+	if e == nil {
+		e = m.newHostedEntity(a.ID)
 	}
 	h.answer(a, acknowledged)
-	if s.instance != nil {
-		a.eachCast(s.instance.queueCast)
+	if e.instance != nil {
+		a.eachCast(e.instance.queueCast)
 	} else {
-		a.eachCast(s.casts.push)
+		a.eachCast(e.casts.push)
 	}
-	s.releaseDeadline = time.Now().Add(h.Shutdown + DefaultTimeout)
-	s.step(lifecycle.Requested)
+	e.releaseDeadline = time.Now().Add(h.Shutdown + DefaultTimeout)
+	e.step(lifecycle.Requested)
 }

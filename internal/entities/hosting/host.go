@@ -66,10 +66,10 @@ type Host struct {
 	// unloggedRefusals counts the calls of logRefusal since its last log line.
 	unloggedRefusals atomic.Int64
 
-	// mu protects the following fields, and those of the tenure, its slots, their instances, and
-	// all attempts.
-	mu     sync.Mutex
-	tenure *tenure
+	// mu protects the following fields, and those of the mandate, its hosted entities, their
+	// instances, and all attempts.
+	mu      sync.Mutex
+	mandate *mandate
 	// waiting counts the attempts in queues, and routing the requests of routeAsync and castPlain.
 	waiting, routing load
 	// plainCasts has a queue for each id with plain casts, and dropped counts those that have
@@ -206,12 +206,12 @@ func (h *Host) runKind() error {
 		h.suspectOldHosts()
 	}
 	for {
-		t, err := h.acquire(entitykey.Serving)
+		m, err := h.acquire(entitykey.Serving)
 		if err != nil {
 			return err
 		}
-		t.serve()
-		t.close()
+		m.serve()
+		m.close()
 		if !sleep.Jittered(h.active, lifecycle.MinDelay) {
 			return nil
 		}
@@ -259,15 +259,15 @@ func (h *Host) isQuiet(unlocked time.Time) bool {
 // instances returns the processes that serve on this host.
 func (h *Host) instances() []etf.Pid {
 	h.mu.Lock()
-	t := h.tenure
+	m := h.mandate
 	h.unlock()
 	pids := []etf.Pid{}
-	if t == nil {
+	if m == nil {
 		return pids
 	}
-	for _, s := range t.snapshot() {
+	for _, e := range m.snapshot() {
 		h.mu.Lock()
-		if in := s.instance; s.machine.State() == lifecycle.Serving && !in.over && in.needProcess() == nil {
+		if in := e.instance; e.machine.State() == lifecycle.Serving && !in.over && in.needProcess() == nil {
 			pids = append(pids, in.pid)
 		}
 		h.unlock()

@@ -44,7 +44,7 @@ const (
 
 // repeatPass calls pass at once, after each signal, and periodically, until ctx is canceled.
 func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) error) {
-	changed.send() // the previous tenure may have taken the signal
+	changed.send() // the previous mandate may have taken the signal
 	for delay := minPassInterval; ; {
 		periodic := false
 		select {
@@ -64,35 +64,35 @@ func repeatPass(ctx context.Context, changed signal, pass func(periodic bool) er
 
 // restartRemembered starts the absent remembered entities until ctx is canceled. Another live owner
 // usually moves an entity itself, so only a periodic pass includes those.
-func (t *tenure) restartRemembered(ctx context.Context) {
-	defer t.reportStranded(rememberedHints, nil)
-	repeatPass(ctx, t.host.freed, func(periodic bool) error {
-		return t.startHinted(ctx, 0, firstAlarmTime, func(id string, r *fenced.Snapshot) error {
-			if !periodic && r.Owner != t.owner && t.host.isKnownLive(r.Owner) {
+func (m *mandate) restartRemembered(ctx context.Context) {
+	defer m.reportStranded(rememberedHints, nil)
+	repeatPass(ctx, m.host.freed, func(periodic bool) error {
+		return m.startHinted(ctx, 0, firstAlarmTime, func(id string, r *fenced.Snapshot) error {
+			if !periodic && r.Owner != m.owner && m.host.isKnownLive(r.Owner) {
 				return nil
 			}
-			return t.startDue(ctx, id, r)
+			return m.startDue(ctx, id, r)
 		})
 	})
 }
 
 // pollAlarms starts the entities whose alarms are almost due, until ctx is canceled.
-func (t *tenure) pollAlarms(ctx context.Context) {
-	h := t.host
-	defer t.reportStranded(alarmHints, nil)
+func (m *mandate) pollAlarms(ctx context.Context) {
+	h := m.host
+	defer m.reportStranded(alarmHints, nil)
 	// A slow Init must not delay the next poll.
 	var hasFailed atomic.Bool
 	inBackground := boundedGo(maxAlarmStarts)
 	start := func(id string, r *fenced.Snapshot) error {
 		inBackground(func() {
-			if t.startDue(ctx, id, r) != nil {
+			if m.startDue(ctx, id, r) != nil {
 				hasFailed.Store(true)
 			}
 		})
 		return nil
 	}
 
-	h.poll(ctx, hintOverlap, &hasFailed, func(from, to int64) error { return t.startHinted(ctx, from, to, start) })
+	h.poll(ctx, hintOverlap, &hasFailed, func(from, to int64) error { return m.startHinted(ctx, from, to, start) })
 }
 
 // poll calls list about once a second with a range of times, until ctx is canceled. The keys of
@@ -116,37 +116,37 @@ func (h *Host) poll(ctx context.Context, overlap time.Duration, hasFailed *atomi
 }
 
 // startHinted is visitHints that reports the stranded entities, if it has read a whole range.
-func (t *tenure) startHinted(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
+func (m *mandate) startHinted(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
 	var stranded strandedSet
-	err := t.visitHints(ctx, from, to, func(id string, r *fenced.Snapshot) error {
-		if t.host.isStranded(r) {
+	err := m.visitHints(ctx, from, to, func(id string, r *fenced.Snapshot) error {
+		if m.host.isStranded(r) {
 			stranded.add(id, r)
 		}
 		return start(id, r)
 	})
 	if from <= firstAlarmTime && (err == nil || stranded.versions != nil) {
-		t.reportStranded(hintRange(from), stranded.versions)
+		m.reportStranded(hintRange(from), stranded.versions)
 	}
 	return err
 }
 
 // visitHints starts the entities of the hints from one time to before another, or deletes the
 // hints. It reads only those that are this host's task.
-func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
-	h := t.host
+func (m *mandate) visitHints(ctx context.Context, from, to int64, start func(id string, r *fenced.Snapshot) error) error {
+	h := m.host
 	all, prefixErr := bucket.WithPrefix(entitykey.HintsOf(h.kind))
-	after, afterErr := t.bucket.Key(entitykey.BeforeHints(h.kind, from))
-	before, beforeErr := t.bucket.Key(entitykey.BeforeHints(h.kind, to))
+	after, afterErr := m.bucket.Key(entitykey.BeforeHints(h.kind, from))
+	before, beforeErr := m.bucket.Key(entitykey.BeforeHints(h.kind, to))
 	if err := errors.Join(prefixErr, afterErr, beforeErr); err != nil {
 		return err
 	}
 	own := all.Where(func(key string) bool {
 		hint, ok := entitykey.ParseHint(term.Raw(key))
-		return ok && t.mustCheck(hint)
+		return ok && m.mustCheck(hint)
 	})
-	return forEach(bucket.Between(ctx, t.bucket, own, after, before), func(e watch.Event) error {
+	return forEach(bucket.Between(ctx, m.bucket, own, after, before), func(e watch.Event) error {
 		hint, _ := entitykey.ParseHint(bucket.TermOf(e.Key))
-		r, err := t.records.CheckHint(hint, e.Entry.Rev)
+		r, err := m.records.CheckHint(hint, e.Entry.Rev)
 		if r == nil {
 			return err
 		}
@@ -156,30 +156,30 @@ func (t *tenure) visitHints(ctx context.Context, from, to int64, start func(id s
 
 // mustCheck reports whether a due hint is that of an absent entity that belongs on this host, or
 // will not be handled by its instance on this host.
-func (t *tenure) mustCheck(hint entitykey.Hint) bool {
-	h := t.host
+func (m *mandate) mustCheck(hint entitykey.Hint) bool {
+	h := m.host
 	h.mu.Lock()
-	s := t.slots[hint.ID]
-	if s == nil || s.isTooNew { // a slot in backoff must not hide a stranded entity
+	e := m.entities[hint.ID]
+	if e == nil || e.isTooNew { // a hosted entity in backoff must not hide a stranded entity
 		h.unlock()
 		return h.members.Load().place(hint.ID, anyVersion) == h.self
 	}
 	defer h.unlock()
-	if s.instance == nil || !hint.IsAlarm() {
+	if e.instance == nil || !hint.IsAlarm() {
 		return false
 	}
-	s.instance.arm() // the estimate of the time may have changed since its timer was started
-	return !h.alarms || s.record.Meta().Alarm.Hint(hint.ID) != hint
+	e.instance.arm() // the estimate of the time may have changed since its timer was started
+	return !h.alarms || e.record.Meta().Alarm.Hint(hint.ID) != hint
 }
 
 // startDue starts the entity of a record that has just been read. If a restore has replaced the
 // record of a running instance, it stops that instead, and the next poll starts a successor.
-func (t *tenure) startDue(ctx context.Context, id string, r *fenced.Snapshot) error {
-	h := t.host
-	in := t.instanceOf(id)
+func (m *mandate) startDue(ctx context.Context, id string, r *fenced.Snapshot) error {
+	h := m.host
+	in := m.instanceOf(id)
 	switch {
 	case in != nil && in.record.Precedes(r.Entry.Rev):
-		in.slot.report(lifecycle.Evicted)
+		in.entity.report(lifecycle.Evicted)
 	case in != nil, !h.members.Load().canRun(r.Version):
 	case !h.restart(ctx, id, &r.Entry):
 		return ErrUnavailable
@@ -188,11 +188,11 @@ func (t *tenure) startDue(ctx context.Context, id string, r *fenced.Snapshot) er
 }
 
 // instanceOf returns the instance of an entity, or nil. It takes the mutex.
-func (t *tenure) instanceOf(id string) *Instance {
-	t.host.mu.Lock()
-	defer t.host.unlock()
-	if s := t.slots[id]; s != nil {
-		return s.instance
+func (m *mandate) instanceOf(id string) *Instance {
+	m.host.mu.Lock()
+	defer m.host.unlock()
+	if e := m.entities[id]; e != nil {
+		return e.instance
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 // Instance is one run of an entity. This file has its start and its end.
 type Instance struct {
 	host   *Host
-	slot   *slot
+	entity *hostedEntity
 	record *fenced.Record
 	token  uint64
 	loaded loadedTypes
@@ -90,22 +90,22 @@ func SenderOf(ctx context.Context, on Local) *Instance {
 	return nil
 }
 
-func newInstance(s *slot) *Instance {
-	t := s.tenure
-	in := &Instance{host: t.host, slot: s, record: s.record, token: t.owner.Token}
-	if !t.host.singleton {
-		in.token = s.record.Token()
+func newInstance(e *hostedEntity) *Instance {
+	m := e.mandate
+	in := &Instance{host: m.host, entity: e, record: e.record, token: m.owner.Token}
+	if !m.host.singleton {
+		in.token = e.record.Token()
 	}
-	in.inbox.load, in.skipped.load = &t.host.waiting, &t.host.waiting
-	for s.casts.len() > 0 {
-		in.queueCast(s.casts.pop())
+	in.inbox.load, in.skipped.load = &m.host.waiting, &m.host.waiting
+	for e.casts.len() > 0 {
+		in.queueCast(e.casts.pop())
 	}
-	ctx := context.WithValue(t.running, instanceKey{}, in)
-	if !t.host.singleton {
+	ctx := context.WithValue(m.running, instanceKey{}, in)
+	if !m.host.singleton {
 		ctx = ergoext.WithNotifier(ctx, in.notify)
 	}
 	in.ctx, in.kill = context.WithCancel(ctx)
-	if t.host.code != nil {
+	if m.host.code != nil {
 		in.typed = newTypedInstance(in)
 	}
 	in.beginCallback(initMethod, time.Now())
@@ -125,7 +125,7 @@ func (in *Instance) start() {
 	h.mu.Lock()
 	defer h.unlock()
 	switch {
-	case in.slot.instance != in: // abandoned
+	case in.entity.instance != in: // abandoned
 	case errors.Is(err, ErrIgnore):
 		in.end(lifecycle.Ignored, err.Error())
 	case err != nil:
@@ -154,7 +154,7 @@ func (in *Instance) onStarted() {
 	in.begunAt = in.lastUse // it may have the backlog of its predecessor
 	in.host.stats.Starts.Add(1)
 	in.host.stats.Running.Add(1)
-	in.slot.step(lifecycle.Started)
+	in.entity.step(lifecycle.Started)
 	in.arm()
 	if in.stopping {
 		in.signalStop()
@@ -204,7 +204,7 @@ func (in *Instance) awaitExit(b *behavior) {
 // onExit ends an instance whose last callback has returned. It is called with the mutex held.
 func (in *Instance) onExit(reason string) {
 	switch err := in.record.Failure(); {
-	case in.slot.instance != in: // abandoned
+	case in.entity.instance != in: // abandoned
 	case err != nil:
 		in.end(lifecycle.Crashed, err.Error())
 	case reason == "normal":
@@ -239,7 +239,7 @@ func (in *Instance) stop() {
 func (in *Instance) logSlowStop() {
 	if h := in.host; h.active.Err() == nil {
 		h.log().Warn("instance is slow to stop, and the entity's requests wait for it",
-			append(in.slot.logID(), "after", h.Shutdown, "hint", "check its callbacks and Terminate")...)
+			append(in.entity.logID(), "after", h.Shutdown, "hint", "check its callbacks and Terminate")...)
 	}
 }
 
@@ -282,7 +282,7 @@ func (in *Instance) after(delay time.Duration, f func()) *time.Timer {
 	timer := time.AfterFunc(delay, func() {
 		in.host.mu.Lock()
 		defer in.host.unlock()
-		if in.slot.instance == in {
+		if in.entity.instance == in {
 			f()
 		}
 	})
@@ -304,14 +304,14 @@ func (in *Instance) resetTimer(timer **time.Timer, delay time.Duration, f func(*
 func (in *Instance) abandonAfter(limit time.Duration) {
 	h := in.host
 	in.after(limit, func() {
-		h.log().Warn("instance did not stop in time, and loses its unsaved state", append(in.slot.logID(), "limit", limit)...)
+		h.log().Warn("instance did not stop in time, and loses its unsaved state", append(in.entity.logID(), "limit", limit)...)
 		in.end(lifecycle.Crashed, "kill")
 	})
 }
 
-// end separates the instance from its slot.
-func (in *Instance) end(e lifecycle.Event, reason string) {
-	s := in.slot
+// end separates the instance from its hosted entity.
+func (in *Instance) end(event lifecycle.Event, reason string) {
+	e := in.entity
 	in.record.Fence(errEnded)
 	in.kill()
 	for _, timer := range in.timers {
@@ -321,17 +321,17 @@ func (in *Instance) end(e lifecycle.Event, reason string) {
 		in.host.stats.Running.Add(-1)
 	}
 	in.over = true
-	s.lacksRoom = fenced.IsFull(in.record.Failure())
+	e.lacksRoom = fenced.IsFull(in.record.Failure())
 	in.noteFailedAlarm(reason)
 	in.settle()
 	in.endCallback()
-	s.instance = nil
+	e.instance = nil
 	if !in.isFailureLogged.Load() {
-		s.logEnd(e, reason)
+		e.logEnd(event, reason)
 	}
-	keepsBackoff := s.lacksRoom && in.firing.IsSet() // see alarmDelay
-	s.end(e, reason)
-	if s.waiting.len() > 0 || keepsBackoff {
-		s.step(lifecycle.Requested)
+	keepsBackoff := e.lacksRoom && in.firing.IsSet() // see alarmDelay
+	e.end(event, reason)
+	if e.waiting.len() > 0 || keepsBackoff {
+		e.step(lifecycle.Requested)
 	}
 }

@@ -24,7 +24,7 @@ const infoTimeout = 2 * time.Second
 // watchMembers keeps h.members up to date, also across restarts of the bucket.
 func (h *Host) watchMembers() {
 	for h.alive.Err() == nil {
-		_ = h.followMembers() // it fails while the bucket is down, which also ends the tenure
+		_ = h.followMembers() // it fails while the bucket is down, which also ends the mandate
 		sleep.Jittered(h.alive, lifecycle.MinDelay)
 	}
 }

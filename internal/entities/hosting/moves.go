@@ -13,31 +13,31 @@ import (
 )
 
 // rebalance moves entities to the hosts that join, until ctx is canceled.
-func (t *tenure) rebalance(ctx context.Context) {
-	h := t.host
+func (m *mandate) rebalance(ctx context.Context) {
+	h := m.host
 	for {
 		select {
 		case <-h.placed:
 		case <-ctx.Done():
 			return
 		}
-		stays := func(s *slot) bool { return !s.isMisplaced() || s.isLeaving() }
-		moveAll(ctx, slices.DeleteFunc(t.snapshot(), stays), func(s *slot) { h.restart(ctx, s.id, nil) })
+		stays := func(e *hostedEntity) bool { return !e.isMisplaced() || e.isLeaving() }
+		moveAll(ctx, slices.DeleteFunc(m.snapshot(), stays), func(e *hostedEntity) { h.restart(ctx, e.id, nil) })
 	}
 }
 
 // isMisplaced takes the mutex for belongsElsewhere.
-func (s *slot) isMisplaced() bool {
-	h := s.tenure.host
+func (e *hostedEntity) isMisplaced() bool {
+	h := e.mandate.host
 	h.mu.Lock()
 	defer h.unlock()
-	return s.belongsElsewhere()
+	return e.belongsElsewhere()
 }
 
 // belongsElsewhere reports whether the entity belongs on another serving host.
-func (s *slot) belongsElsewhere() bool {
-	h := s.tenure.host
-	to := h.members.Load().place(s.id, s.meta().Version)
+func (e *hostedEntity) belongsElsewhere() bool {
+	h := e.mandate.host
+	to := h.members.Load().place(e.id, e.meta().Version)
 	return to != h.self && to != etf.Pid{}
 }
 
@@ -48,23 +48,23 @@ const slowMoveTime = time.Second
 // moveAll moves a bounded number of entities at a time, and returns when all moves have begun.
 // Until ctx is canceled, it calls restart for each entity that has left, and is wanted or has an
 // alarm soon.
-func moveAll(ctx context.Context, slots []*slot, restart func(*slot)) {
+func moveAll(ctx context.Context, entities []*hostedEntity, restart func(*hostedEntity)) {
 	inFlight := make(chan struct{}, maxConcurrent)
-	for _, s := range slots {
+	for _, e := range entities {
 		select {
 		case inFlight <- struct{}{}:
 		case <-ctx.Done():
 			return
 		}
-		s.report(lifecycle.Misplaced)
+		e.report(lifecycle.Misplaced)
 		go func() {
 			free := sync.OnceFunc(func() { <-inFlight })
 			defer free()
 			defer time.AfterFunc(slowMoveTime, free).Stop()
 			select {
-			case <-s.removed:
-				if s.machine.IsWanted() || s.tenure.host.isSoon(s.meta().Alarm) {
-					restart(s)
+			case <-e.removed:
+				if e.machine.IsWanted() || e.mandate.host.isSoon(e.meta().Alarm) {
+					restart(e)
 				}
 			case <-ctx.Done():
 			}

@@ -59,14 +59,14 @@ func isNotification(payload []byte) bool {
 
 // onNotified passes a notification for a running instance to the feeder. It is called with the
 // host's mutex held.
-func (t *tenure) onNotified(r *Request) {
+func (m *mandate) onNotified(r *Request) {
 	var tickets []entitykey.Ticket
 	for encoded := range slices.Chunk(r.Payload, entitykey.PositionBytes) {
 		if position, ok := entitykey.ParsePosition(encoded); ok {
-			tickets = append(tickets, t.host.ticketOf(r.ID, position))
+			tickets = append(tickets, m.host.ticketOf(r.ID, position))
 		}
 	}
-	if t.feeder != nil { // otherwise its first poll is still to come
-		t.feeder.Notify(tickets)
+	if m.feeder != nil { // otherwise its first poll is still to come
+		m.feeder.Notify(tickets)
 	}
 }

@@ -31,7 +31,7 @@ func (in *Instance) castDelay() time.Duration {
 // backlog, its value is a delay for the sender in milliseconds: the last host has no successor that
 // could adopt the casts. A stalled instance requests no delay, because it may wait for the sender.
 func (in *Instance) acknowledgement() outcome {
-	times := &in.slot.times
+	times := &in.entity.times
 	excess := times.estimate(in.inbox.len()) - in.host.Shutdown/2
 	if excess < time.Millisecond || time.Since(in.begunAt) > maxCastDelay+times.estimate(2) {
 		return acknowledged
@@ -76,13 +76,13 @@ func (in *Instance) canPause() bool {
 	switch {
 	case in.handling == nil, in.handling.Op != Cast && in.handling.Op != dueAlarm:
 		return false
-	case in.over, in.stopping, in.slot.machine.IsLeaving():
+	case in.over, in.stopping, in.entity.machine.IsLeaving():
 		return false
 	case !in.killAt.IsZero(): // the rest of the callback may need all of its time
 		return false
 	}
 	hasMessages := len(in.notices) > 0 || in.process != nil && len(in.process.ProcessChannels().Mailbox) > 0
-	return !hasMessages && len(in.calls) == 0 && in.slot.queued() == 0
+	return !hasMessages && len(in.calls) == 0 && in.entity.queued() == 0
 }
 
 // minSamples and maxSamples bound the number of service times on which an estimate rests.

@@ -26,10 +26,10 @@ func TestEstimateIgnoresOneStall(t *testing.T) {
 
 func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &Instance{host: &Host{spec: spec{Options: Options{Shutdown: 10 * time.Second}}}, slot: new(slot)}
+		in := &Instance{host: &Host{spec: spec{Options: Options{Shutdown: 10 * time.Second}}}, entity: new(entity)}
 		in.inbox.load = new(load)
 		for range minSamples {
-			in.slot.times.add(100 * time.Millisecond)
+			in.entity.times.add(100 * time.Millisecond)
 		}
 		delay := func(backlog int, r Request, timeout time.Duration) time.Duration {
 			for in.inbox.len() < backlog {
@@ -54,8 +54,8 @@ func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requested = 2 * time.Second
 		delay := func(handling Op, prepare func(*Instance)) time.Duration {
-			sender := &Instance{host: new(Host), slot: new(slot)}
-			sender.slot.instance, sender.inbox.load, sender.handling = sender, new(load), &attempt{Request: Request{Op: handling}}
+			sender := &Instance{host: new(Host), entity: new(entity)}
+			sender.entity.instance, sender.inbox.load, sender.handling = sender, new(load), &attempt{Request: Request{Op: handling}}
 			prepare(sender)
 			began := time.Now()
 			delaySender(t.Context(), &Request{Op: Cast, Sender: sender}, success(requested.Milliseconds()), began.Add(time.Hour))
@@ -80,7 +80,7 @@ func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
 // On a loaded node, a burst can reach the limit before the process has handled its first wakeup.
 func TestIdleTimeIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &Instance{host: new(Host), slot: new(slot), record: new(fenced.Record)}
+		in := &Instance{host: new(Host), entity: new(entity), record: new(fenced.Record)}
 		in.inbox.load, in.begunAt = new(load), time.Now()
 		waiting := queue{load: new(load)}
 		cast := func(n int) {

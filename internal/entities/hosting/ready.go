@@ -41,7 +41,7 @@ func WhyNotReady(store *bucket.Store, kind string) string {
 func (h *Host) knowsOwnKey(known *members) bool {
 	h.mu.Lock()
 	defer h.unlock()
-	return h.tenure != nil && h.tenure.isAccepting() && known.has(h.tenure.owner)
+	return h.mandate != nil && h.mandate.isAccepting() && known.has(h.mandate.owner)
 }
 
 // canOnlyRoute reports whether the host gets no key because of hosts of release 0.4, a full

@@ -16,11 +16,11 @@ import (
 
 // maintainIndex marks the index as stale when necessary, and repairs it if that is this host's
 // task, until ctx is canceled.
-func (t *tenure) maintainIndex(ctx context.Context) {
-	h := t.host
+func (m *mandate) maintainIndex(ctx context.Context) {
+	h := m.host
 	repeatPass(ctx, h.indexChanged, func(periodic bool) error {
 		if h.mayLackHints.Swap(false) {
-			if err := t.records.MarkIndexStale(); err != nil {
+			if err := m.records.MarkIndexStale(); err != nil {
 				h.mayLackHints.Store(true)
 				return err
 			}
@@ -28,12 +28,12 @@ func (t *tenure) maintainIndex(ctx context.Context) {
 		if h.isIndexComplete.Load() || h.members.Load().repairer() != h.self {
 			return nil
 		}
-		e, err := t.records.IndexState()
+		e, err := m.records.IndexState()
 		state := atom(term.Raw(e.Value))
 		if err != nil || state == entitykey.Complete || state == entitykey.Partial && !periodic {
 			return err
 		}
-		return t.repair(ctx, e.Rev)
+		return m.repair(ctx, e.Rev)
 	})
 }
 
@@ -47,12 +47,12 @@ func (h *Host) suspectOldHosts() {
 
 // repair renews the hints of all records, and then swaps the state of the index. rev is that of the
 // state before the scan, so the swap fails if the index was marked again meanwhile.
-func (t *tenure) repair(ctx context.Context, rev paxos.Rev) error {
-	h := t.host
+func (m *mandate) repair(ctx context.Context, rev paxos.Rev) error {
+	h := m.host
 	hadOldHost := h.members.Load().hasOld()
 	all, err := bucket.WithPrefix(entitykey.RecordsOf(h.kind))
 	if err == nil {
-		err = forEach(bucket.Scan(ctx, t.bucket, all), t.records.RenewHintsOf)
+		err = forEach(bucket.Scan(ctx, m.bucket, all), m.records.RenewHintsOf)
 	}
 	hasLostRecords := errors.Is(err, status.ErrDamaged) // a periodic repair reads them again
 	if err != nil && !hasLostRecords {
@@ -62,5 +62,5 @@ func (t *tenure) repair(ctx context.Context, rev paxos.Rev) error {
 	if hasLostRecords || h.Remember && (hadOldHost || h.members.Load().hasOld()) {
 		state = entitykey.Partial
 	}
-	return t.records.SwapIndexState(ctx, rev, state)
+	return m.records.SwapIndexState(ctx, rev, state)
 }

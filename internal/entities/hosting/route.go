@@ -209,11 +209,11 @@ func (h *Host) locate(r *Request) etf.Pid {
 func (h *Host) isServing(id string) bool {
 	h.mu.Lock()
 	defer h.unlock()
-	if h.tenure == nil {
+	if h.mandate == nil {
 		return false
 	}
-	s := h.tenure.slots[id]
-	return s != nil && s.machine.State() == lifecycle.Serving
+	e := h.mandate.entities[id]
+	return e != nil && e.machine.State() == lifecycle.Serving
 }
 
 // try makes one attempt at one host, which may be zero.

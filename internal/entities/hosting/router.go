@@ -100,12 +100,12 @@ func (h *Host) accept(a *attempt) {
 	defer h.unlock()
 	h.lastArrival = a.arrivedAt
 	switch {
-	case h.tenure == nil:
+	case h.mandate == nil:
 		h.answer(a, outcome{verdict: unavailable})
 	case (a.Op == Once || a.Op == Mail) && !h.isRepeatable():
 		h.answer(a, outcome{verdict: badRequest})
 	default:
-		h.tenure.accept(a)
+		h.mandate.accept(a)
 	}
 }
 

@@ -16,12 +16,12 @@ import (
 func (h *Host) runSingleton() error {
 	var delay time.Duration
 	for {
-		t, err := h.acquire(etf.Tuple{h.self, h.self})
+		m, err := h.acquire(etf.Tuple{h.self, h.self})
 		if err != nil {
 			return h.unlessDraining(err)
 		}
-		cause, reason := t.serveSingleton()
-		t.close()
+		cause, reason := m.serveSingleton()
+		m.close()
 		switch cause {
 		case lifecycle.Exited, lifecycle.Crashed:
 			return errors.New(reason)
@@ -35,23 +35,23 @@ func (h *Host) runSingleton() error {
 	}
 }
 
-// serveSingleton runs the one instance of a tenure, and returns why it is gone.
-func (t *tenure) serveSingleton() (cause lifecycle.Event, reason string) {
-	h := t.host
-	if !t.isAccepting() {
+// serveSingleton runs the one instance of a mandate, and returns why it is gone.
+func (m *mandate) serveSingleton() (cause lifecycle.Event, reason string) {
+	h := m.host
+	if !m.isAccepting() {
 		return lifecycle.KeyLost, ""
 	}
-	h.log().Info("starting singleton on this node", "token", t.owner.Token)
+	h.log().Info("starting singleton on this node", "token", m.owner.Token)
 	h.mu.Lock()
-	s := t.newSlot("")
-	s.step(lifecycle.Requested)
+	e := m.newHostedEntity("")
+	e.step(lifecycle.Requested)
 	h.unlock()
 	select {
-	case <-s.removed:
-		return s.machine.Cause(), s.reason
+	case <-e.removed:
+		return e.machine.Cause(), e.reason
 	case <-h.active.Done():
-		s.report(lifecycle.Evicted)
-		<-s.removed
+		e.report(lifecycle.Evicted)
+		<-e.removed
 		return lifecycle.Evicted, ""
 	}
 }

@@ -57,7 +57,7 @@ func Kind(name string, actor gen.ServerBehavior, process gen.ProcessOptions, o O
 	_, s.alarms = actor.(AlarmHandler)
 	if actor != nil {
 		s.child = func(in *Instance) gen.SupervisorChildSpec {
-			return gen.SupervisorChildSpec{Child: &server{actor: actor, instance: in}, Options: process, Args: []etf.Term{in.slot.id}}
+			return gen.SupervisorChildSpec{Child: &server{actor: actor, instance: in}, Options: process, Args: []etf.Term{in.entity.id}}
 		}
 	}
 	return s.supervisorChild()

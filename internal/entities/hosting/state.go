@@ -32,7 +32,7 @@ type loadedTypes struct {
 }
 
 // Logger returns a logger that names the entity.
-func (in *Instance) Logger() *slog.Logger { return in.host.log().With(in.slot.logID()...) }
+func (in *Instance) Logger() *slog.Logger { return in.host.log().With(in.entity.logID()...) }
 
 // Token returns the instance's fencing token.
 func (in *Instance) Token() uint64 { return in.token }
@@ -97,10 +97,10 @@ func (in *Instance) afterSave(err error) error {
 	}
 	err = fmt.Errorf("cannot save the state: %w", err)
 	switch {
-	case in.slot.tenure.isOver(): // the loss is logged once for all instances
+	case in.entity.mandate.isOver(): // the loss is logged once for all instances
 	case fenced.IsFull(err):
 		in.isFailureLogged.Store(true)
-		in.slot.logRefusal(err.Error())
+		in.entity.logRefusal(err.Error())
 	default:
 		in.logFailure("save failed, so the instance is killed", "err", err)
 	}

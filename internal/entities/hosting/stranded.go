@@ -42,19 +42,19 @@ type hintRange int
 
 const rememberedHints, alarmHints hintRange = 0, firstAlarmTime
 
-// strandedReport is the part of a tenure that counts its stranded entities.
+// strandedReport is the part of a mandate that counts its stranded entities.
 type strandedReport struct {
 	mu sync.Mutex
 	// found has the result of the last complete listing of each hintRange.
 	found [2]map[string]uint64
-	// counted is the tenure's share of the gauge.
+	// counted is the mandate's share of the gauge.
 	counted int
 }
 
 // reportStranded replaces the stranded entities of a range.
-func (t *tenure) reportStranded(of hintRange, found map[string]uint64) {
+func (m *mandate) reportStranded(of hintRange, found map[string]uint64) {
 	const message = "no host can run entities that are due"
-	h, r := t.host, &t.stranded
+	h, r := m.host, &m.stranded
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.found[of] = found
@@ -77,22 +77,22 @@ func (t *tenure) reportStranded(of hintRange, found map[string]uint64) {
 
 // countUnhandledAlarms replaces pollAlarms on a host without an alarm handler, as after the
 // rollback of the code that has added one. It returns when ctx is canceled.
-func (t *tenure) countUnhandledAlarms(ctx context.Context) {
-	defer t.reportStranded(alarmHints, nil)
-	repeatPass(ctx, t.host.published, func(bool) error {
-		if !t.host.hasIndexState.Load() { // a kind that never had alarms needs no listing
+func (m *mandate) countUnhandledAlarms(ctx context.Context) {
+	defer m.reportStranded(alarmHints, nil)
+	repeatPass(ctx, m.host.published, func(bool) error {
+		if !m.host.hasIndexState.Load() { // a kind that never had alarms needs no listing
 			return nil
 		}
 		var stranded strandedSet
-		overdue := t.host.now().Add(-unhandledAlarmAge).UnixMilli()
-		err := t.visitHints(ctx, firstAlarmTime, overdue, func(id string, r *fenced.Snapshot) error {
+		overdue := m.host.now().Add(-unhandledAlarmAge).UnixMilli()
+		err := m.visitHints(ctx, firstAlarmTime, overdue, func(id string, r *fenced.Snapshot) error {
 			if r.Alarm.IsSet() && r.Alarm.At < overdue {
 				stranded.add(id, r)
 			}
 			return nil
 		})
 		if err == nil {
-			t.reportStranded(alarmHints, stranded.versions)
+			m.reportStranded(alarmHints, stranded.versions)
 		}
 		return err
 	})

@@ -45,7 +45,7 @@ func (t *typedInstance) init() (err error) {
 	}()
 	state, _ := t.record.Load() // Start gets the same error
 	t.stateBytes = len(state)
-	t.handlers, err = t.host.code.Start(handlerenv.Env{Host: t, ID: t.slot.id})
+	t.handlers, err = t.host.code.Start(handlerenv.Env{Host: t, ID: t.entity.id})
 	return err
 }
 

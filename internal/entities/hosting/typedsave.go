@@ -111,7 +111,7 @@ func (t *typedInstance) afterCommit(err error, w fenced.Writes) error {
 // writesOf returns what commits with the state of the running handler.
 func (t *typedInstance) writesOf(e handlerenv.Effects) (fenced.Writes, error) {
 	h := t.host
-	s := Save{Kind: h.kind, ID: t.slot.id, Effects: e}
+	s := Save{Kind: h.kind, ID: t.entity.id, Effects: e}
 	switch a := t.uncommitted; {
 	case a == nil:
 	case a.Op == Once:

@@ -126,8 +126,8 @@ func (h *Host) reportReceiptLimit() {
 
 // verifyMessage returns a message that may run, or else a reply for the feeder.
 func (t *typedInstance) verifyMessage(r *Request) (messages.Stored, outcome) {
-	tenure := t.slot.tenure
-	m, o := tenure.messages.Check(t.ctx, t.host.ticketOf(r.ID, r.position), r.ended)
+	mandate := t.entity.mandate
+	m, o := mandate.messages.Check(t.ctx, t.host.ticketOf(r.ID, r.position), r.ended)
 	if o.State != messages.Runnable {
 		return messages.Stored{}, outcome{verdict: obstructed, obstacle: &o}
 	}

@@ -76,7 +76,7 @@ var mutants = map[string]mutant.Mutant{
 			"		in.after(h.Shutdown/2, func() {\n			for in.inbox.pop() != nil {\n			}\n			in.hurry()\n		})\n")},
 		during("scale"), "a cast is lost|" + blockedCast},
 	"a normal exit that drops casts": {
-		[]overlay.Edit{edit("internal/entities/hosting/delivery.go", "in.slot.casts.push(in.inbox.pop())", "in.inbox.pop()")},
+		[]overlay.Edit{edit("internal/entities/hosting/delivery.go", "in.entity.casts.push(in.inbox.pop())", "in.inbox.pop()")},
 		during("token"), "a cast is lost"},
 	"a move that ends a callback": {
 		[]overlay.Edit{evictAtOnce, edit("internal/entities/hosting/instance.go", slowStopLog, "		in.abandonAfter(h.Shutdown)\n")},

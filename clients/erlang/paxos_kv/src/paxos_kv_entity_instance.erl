@@ -38,7 +38,7 @@
     alarms := boolean(),
     %% The host option. A singleton has none.
     mailbox => paxos_kv_entity_mailbox:mode() | default,
-    tenure := paxos_kv_entity_record:tenure(),
+    mandate := paxos_kv_entity_record:mandate(),
     id := binary(),
     token := pos_integer(),
     record := paxos_kv_entity_record:claim() | unclaimed
@@ -205,7 +205,7 @@ role(Kind, Id) ->
             other
     end.
 
-is_context_of(Kind, Id, #{tenure := #{kind := Kind}, id := Id}) ->
+is_context_of(Kind, Id, #{mandate := #{kind := Kind}, id := Id}) ->
     true;
 is_context_of(_, _, _) ->
     false.
@@ -348,8 +348,8 @@ inherit([Parent | _]) when is_pid(Parent), node(Parent) =:= node() ->
 inherit(_) ->
     undefined.
 
-record(#{record := unclaimed, tenure := Tenure, id := Id} = Context) ->
-    keep(paxos_kv_entity_record:claim(Tenure, Id), Context);
+record(#{record := unclaimed, mandate := Mandate, id := Id} = Context) ->
+    keep(paxos_kv_entity_record:claim(Mandate, Id), Context);
 record(#{record := Record}) ->
     Record.
 

@@ -9,11 +9,11 @@
 
 %% @doc Writes the outcome of the last instance's alarm, and performs an action of the lifecycle.
 -spec run(claim | inspect | {release, idle | wanted} | delete | delete_with_messages,
-          paxos_kv_entity_record:tenure(), Id :: binary(),
+          paxos_kv_entity_record:mandate(), Id :: binary(),
           paxos_kv_entity_record:claim() | unclaimed, paxos_kv_entity_alarm:unwritten()) ->
     {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | released | {error, term()}.
-run(Action, Tenure, Id, Record, Unwritten) ->
-    Run = fun() -> perform(Action, Tenure, Id, paxos_kv_entity_alarm:write(Unwritten, Record)) end,
+run(Action, Mandate, Id, Record, Unwritten) ->
+    Run = fun() -> perform(Action, Mandate, Id, paxos_kv_entity_alarm:write(Unwritten, Record)) end,
     case paxos_kv_gate:run(Run, gate_timeout(Action, Unwritten)) of
         {ok, Result} ->
             Result;
@@ -26,18 +26,18 @@ gate_timeout(Action, none) when Action =:= claim; Action =:= inspect ->
 gate_timeout(_, _) ->
     infinity.
 
-perform(claim, Tenure, Id, _) ->
-    paxos_kv_entity_record:claim(Tenure, Id);
-perform(inspect, Tenure, Id, _) ->
-    paxos_kv_entity_record:inspect(Tenure, Id);
+perform(claim, Mandate, Id, _) ->
+    paxos_kv_entity_record:claim(Mandate, Id);
+perform(inspect, Mandate, Id, _) ->
+    paxos_kv_entity_record:inspect(Mandate, Id);
 perform({release, To}, _, _, Record) ->
     ok = paxos_kv_entity_record:release(To, Record),
     released;
-perform(delete, Tenure, Id, Record) ->
-    released_unless_failed(delete(Tenure, Id, Record));
+perform(delete, Mandate, Id, Record) ->
+    released_unless_failed(delete(Mandate, Id, Record));
 %% No instance runs before the release, so none can replace a timer with the next one.
-perform(delete_with_messages, #{kind := Kind} = Tenure, Id, Record) ->
-    case delete(Tenure, Id, Record) of
+perform(delete_with_messages, #{kind := Kind} = Mandate, Id, Record) ->
+    case delete(Mandate, Id, Record) of
         ok ->
             released_unless_failed(paxos_kv_entity_message:drop_all(Kind, Id));
         Error ->
@@ -50,7 +50,7 @@ released_unless_failed(Error) ->
     Error.
 
 %% Only a record whose value is lost is deleted without a claim.
-delete(Tenure, Id, unclaimed) ->
-    paxos_kv_entity_record:delete_lost(Tenure, Id);
+delete(Mandate, Id, unclaimed) ->
+    paxos_kv_entity_record:delete_lost(Mandate, Id);
 delete(_, _, Record) ->
     paxos_kv_entity_record:delete(Record).

@@ -23,7 +23,7 @@
 -export_type([ownership/0]).
 
 -type action() :: paxos_kv_entity_lifecycle:action() | delete_with_messages.
--type tenure() :: paxos_kv_entity_record:tenure().
+-type mandate() :: paxos_kv_entity_record:mandate().
 -type unwritten() :: paxos_kv_entity_alarm:unwritten().
 -type handover() :: paxos_kv_entity_handover:handover().
 
@@ -38,7 +38,7 @@
 -record(ownership, {
     subject :: paxos_kv_entity_report:subject(),
     %% undefined while a singleton does not hold its lock.
-    tenure :: tenure() | undefined,
+    mandate :: mandate() | undefined,
     record = unclaimed :: paxos_kv_entity_record:claim() | unclaimed,
     %% The claim or release in progress.
     job :: {pid(), action()} | undefined,
@@ -50,9 +50,9 @@
 
 -opaque ownership() :: #ownership{}.
 
--spec new(paxos_kv_entity_report:subject(), tenure() | undefined) -> ownership().
-new(Subject, Tenure) ->
-    #ownership{subject = Subject, tenure = Tenure}.
+-spec new(paxos_kv_entity_report:subject(), mandate() | undefined) -> ownership().
+new(Subject, Mandate) ->
+    #ownership{subject = Subject, mandate = Mandate}.
 
 %% @doc Ignores all messages but those of the current job or holder.
 -spec handle(term(), ownership()) -> {event(), ownership()}.
@@ -77,8 +77,8 @@ on_result(Event, O) ->
 on_lock(standby, O) ->
     {none, O#ownership{logged = undefined}};
 on_lock({held, {Token, _, _} = Rev}, #ownership{subject = {singleton, Name}} = O) ->
-    Tenure = #{kind => paxos_kv_singleton:key(Name), owner => {self(), Token}},
-    {locked, O#ownership{tenure = Tenure, rev = Rev, logged = undefined}};
+    Mandate = #{kind => paxos_kv_singleton:key(Name), owner => {self(), Token}},
+    {locked, O#ownership{mandate = Mandate, rev = Rev, logged = undefined}};
 on_lock({lost, _} = Lost, O) ->
     {Lost, O}.
 
@@ -90,8 +90,8 @@ context(#ownership{subject = {#{alarms := HasAlarms} = Kind, Id}, record = Recor
     Context = context(Id, paxos_kv_entity_record:token(Record), HasAlarms, O),
     Context#{mailbox => maps:get(mailbox, Kind, default)}.
 
-context(Id, Token, HasAlarms, #ownership{tenure = Tenure, record = Record}) ->
-    #{slot => self(), tenure => Tenure, id => Id, token => Token, record => Record,
+context(Id, Token, HasAlarms, #ownership{mandate = Mandate, record = Record}) ->
+    #{slot => self(), mandate => Mandate, id => Id, token => Token, record => Record,
       alarms => HasAlarms}.
 
 %% The record of an entity
@@ -112,8 +112,9 @@ hand_over(Casts, Release, Unwritten, Handover, #ownership{subject = Subject} = O
 
 job_arguments(none, _, _) ->
     none;
-job_arguments(Action, Unwritten, #ownership{subject = {_, Id}, tenure = Tenure, record = Record}) ->
-    [Action, Tenure, Id, Record, Unwritten].
+job_arguments(Action, Unwritten,
+              #ownership{subject = {_, Id}, mandate = Mandate, record = Record}) ->
+    [Action, Mandate, Id, Record, Unwritten].
 
 -spec stop_job(ownership()) -> ownership().
 stop_job(#ownership{job = {Job, _}} = O) ->
@@ -128,7 +129,7 @@ note_record(Record, O) ->
     O#ownership{record = Record}.
 
 -spec host(ownership()) -> pid().
-host(#ownership{tenure = #{owner := {Host, _}}}) ->
+host(#ownership{mandate = #{owner := {Host, _}}}) ->
     Host.
 
 %% The lock of a singleton
@@ -141,7 +142,7 @@ lock(#ownership{subject = {singleton, Name}} = O) ->
 -spec unlock(ownership()) -> ownership().
 unlock(#ownership{holder = Holder} = O) ->
     ok = paxos_kv_entity_lock:stop(Holder),
-    O#ownership{holder = undefined, tenure = undefined}.
+    O#ownership{holder = undefined, mandate = undefined}.
 
 %% @doc Returns the paxos_kv_entity_lock that holds or awaits the lock. An entity has none.
 -spec holder(ownership()) -> pid() | undefined.

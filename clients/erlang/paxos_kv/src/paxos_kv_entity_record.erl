@@ -30,7 +30,7 @@
          fold_ids/3]).
 
 -export_type([owner/0,
-              tenure/0,
+              mandate/0,
               claim/0,
               state/0,
               alarm/0,
@@ -39,7 +39,7 @@
 %% The pid in a host key, and the fencing token of that lock.
 -type owner() :: {pid(), pos_integer()}.
 %% One host's hold on its key. The kind of a singleton is its key, and it has no optional field.
--type tenure() :: #{
+-type mandate() :: #{
     kind := atom() | {paxos_kv_singleton, term()},
     owner := owner(),
     table => paxos_kv_entity_table:table(),
@@ -60,7 +60,7 @@
 -type result() :: {ok, claim()} | {error, term()}.
 
 -record(record, {
-    tenure :: tenure(),
+    mandate :: mandate(),
     id :: binary(),
     rev :: paxos_kv:rev(),
     state :: state(),
@@ -82,17 +82,17 @@
 
 %% Claims
 
-%% @doc Makes the tenure the owner of an entity. owned names the host to use instead: another owner
+%% @doc Makes the mandate the owner of an entity. owned names the host to use instead: another owner
 %% that still has its lock, or a host with the record's version.
--spec claim(tenure(), binary()) -> result() | {owned, pid()}.
-claim(Tenure, Id) ->
-    case paxos_kv_entity_store:retry(fun() -> acquire(Tenure, Id, prefetched(Tenure, Id)) end) of
-        {ok, Previous, Record} when map_get(remember, Tenure), Previous =/= wanted ->
+-spec claim(mandate(), binary()) -> result() | {owned, pid()}.
+claim(Mandate, Id) ->
+    case paxos_kv_entity_store:retry(fun() -> acquire(Mandate, Id, prefetched(Mandate, Id)) end) of
+        {ok, Previous, Record} when map_get(remember, Mandate), Previous =/= wanted ->
             remember(publish(Record));
         {ok, _, Record} ->
             {ok, publish(Record)};
         {error, Reason} when Reason =:= not_found; element(1, Reason) =:= changed ->
-            claim(Tenure, Id);
+            claim(Mandate, Id);
         Refusal ->
             Refusal
     end.
@@ -103,29 +103,29 @@ prefetched(_, _) ->
     none.
 
 %% Returns the previous owner and the claim.
-acquire(#{kind := Kind, owner := Owner} = Tenure, Id, none) ->
+acquire(#{kind := Kind, owner := Owner} = Mandate, Id, none) ->
     case paxos_kv:put(paxos_kv_entity_store:record_key(Kind, Id), {Owner}, [mutable, created]) of
         {ok, _, Rev, true} when is_atom(Kind) ->
-            {ok, idle, #record{tenure = Tenure, id = Id, rev = Rev, state = none, meta = #{}}};
+            {ok, idle, #record{mandate = Mandate, id = Id, rev = Rev, state = none, meta = #{}}};
         {ok, Value, Rev, _} ->
-            take_over(decode(Tenure, Id, Value, Rev));
+            take_over(decode(Mandate, Id, Value, Rev));
         {error, full} ->
             {error, no_room_for_record};
         Error ->
             Error
     end;
-acquire(Tenure, Id, {Value, Rev, HintRevs}) ->
-    case take_over(decode(Tenure, Id, Value, Rev)) of
+acquire(Mandate, Id, {Value, Rev, HintRevs}) ->
+    case take_over(decode(Mandate, Id, Value, Rev)) of
         {ok, Previous, Record} ->
             {ok, Previous, Record#record{hint_revs = HintRevs}};
         _ ->
-            acquire(Tenure, Id, none)
+            acquire(Mandate, Id, none)
     end.
 
 %% The swap is needed even if the owner stays: it fences a save that is still in flight.
-take_over({ok, Previous, #record{tenure = #{owner := Owner} = Tenure, meta = Meta} = Record}) ->
+take_over({ok, Previous, #record{mandate = #{owner := Owner} = Mandate, meta = Meta} = Record}) ->
     Required = paxos_kv_entity_value:version(Meta),
-    case {may_replace(Previous, Tenure), Required =< version(Tenure)} of
+    case {may_replace(Previous, Mandate), Required =< version(Mandate)} of
         {ok, true} ->
             case swap(Owner, Record) of
                 {ok, Claimed} ->
@@ -141,12 +141,12 @@ take_over({ok, Previous, #record{tenure = #{owner := Owner} = Tenure, meta = Met
 take_over(Error) ->
     Error.
 
-redirect(Required, #record{tenure = Tenure, id = Id}) ->
-    case [paxos_kv_entity_table:place(Table, Id, Required) || #{table := Table} <- [Tenure]] of
+redirect(Required, #record{mandate = Mandate, id = Id}) ->
+    case [paxos_kv_entity_table:place(Table, Id, Required) || #{table := Table} <- [Mandate]] of
         [Host] when is_pid(Host) ->
             {owned, Host};
         _ ->
-            {error, {version, Required, version(Tenure)}}
+            {error, {version, Required, version(Mandate)}}
     end.
 
 %% A singleton claims at its first load or save, when a successor may have come and gone.
@@ -185,20 +185,20 @@ is_held(Key, Token) ->
             Error
     end.
 
-%% @doc Returns the record of an entity if it names the tenure, as it may after a restore.
--spec inspect(tenure(), binary()) -> {ok, claim()} | unclaimed.
-inspect(Tenure, Id) ->
-    case read_own(Tenure, Id) of
+%% @doc Returns the record of an entity if it names the mandate, as it may after a restore.
+-spec inspect(mandate(), binary()) -> {ok, claim()} | unclaimed.
+inspect(Mandate, Id) ->
+    case read_own(Mandate, Id) of
         {ok, Record} ->
             {ok, Record};
         {error, _} ->
             unclaimed
     end.
 
-read_own(#{kind := Kind, owner := Owner} = Tenure, Id) ->
+read_own(#{kind := Kind, owner := Owner} = Mandate, Id) ->
     case paxos_kv:get(paxos_kv_entity_store:record_key(Kind, Id), [rev]) of
         {ok, Value, Rev} ->
-            case decode(Tenure, Id, Value, Rev) of
+            case decode(Mandate, Id, Value, Rev) of
                 {ok, Owner, Record} ->
                     {ok, Record};
                 _ ->
@@ -251,13 +251,13 @@ set_alarm(State, Alarm, Record) ->
             Error
     end.
 
-stamp(#record{tenure = #{version := Version}}) when Version > 0 ->
+stamp(#record{mandate = #{version := Version}}) when Version > 0 ->
     #{version => Version};
 stamp(_) ->
     #{}.
 
 %% Returns whether an alarm would make the record unreadable for a serving host of release 0.4.
-excludes_old_host(#record{tenure = #{kind := Kind, table := Table}, meta = Meta})
+excludes_old_host(#record{mandate = #{kind := Kind, table := Table}, meta = Meta})
   when map_size(Meta) =:= 0 ->
     paxos_kv_entity_members:is_any_old(Kind, paxos_kv_entity_table:without_info(Table));
 excludes_old_host(_) ->
@@ -336,7 +336,7 @@ change_meta(Meta, #record{meta = Meta} = Record) ->
 change_meta(Meta, #record{state = State} = Record) ->
     change(State, Meta, Record).
 
-change(State, Meta, #record{tenure = #{owner := Owner}, state = Stored, steps = Steps} = Record) ->
+change(State, Meta, #record{mandate = #{owner := Owner}, state = Stored, steps = Steps} = Record) ->
     _ = Steps =:= [] orelse paxos_kv_entity_commit:check_state(State, Stored),
     case write(Owner, Meta, Record#record{state = State}) of
         {ok, Written} when Meta =/= Record#record.meta ->
@@ -384,7 +384,7 @@ delete(Record) ->
 
 %% @doc Deletes a record that cannot be claimed, because its value is lost. That fences its unknown
 %% owner. A host deletes its hints when they are due.
--spec delete_lost(tenure(), binary()) -> ok | {error, term()}.
+-spec delete_lost(mandate(), binary()) -> ok | {error, term()}.
 delete_lost(#{kind := Kind}, Id) ->
     case paxos_kv:delete_key(paxos_kv_entity_store:record_key(Kind, Id)) of
         {error, not_found} ->
@@ -403,17 +403,17 @@ erase_record(#record{rev = Rev, meta = Meta} = Record) ->
             Error
     end.
 
-forget(#record{tenure = #{kind := Kind, remember := true}, id = Id} = Record) ->
+forget(#record{mandate = #{kind := Kind, remember := true}, id = Id} = Record) ->
     paxos_kv_entity_hint:discard(Kind, Id, remembered, hint_rev(remembered, Record));
 forget(_) ->
     ok.
 
 %% Repeats Change with the current record if the instance was killed during a save, or an operator
 %% has changed the state.
-while_owned(Change, #record{tenure = Tenure, id = Id, hint_revs = HintRevs} = Record) ->
+while_owned(Change, #record{mandate = Mandate, id = Id, hint_revs = HintRevs} = Record) ->
     case Change(Record) of
         {error, changed} ->
-            case paxos_kv_entity_store:retry(fun() -> read_own(Tenure, Id) end) of
+            case paxos_kv_entity_store:retry(fun() -> read_own(Mandate, Id) end) of
                 {ok, Current} ->
                     while_owned(Change, Current#record{hint_revs = HintRevs});
                 Error ->
@@ -499,7 +499,7 @@ write(Owner, Meta, #record{meta = Before} = Record) ->
             replace_hint(Owner, Old, New, Record#record{meta = Meta})
     end.
 
-transact(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id, rev = Rev} = Record) ->
+transact(Owner, Old, New, #record{mandate = #{kind := Kind}, id = Id, rev = Rev} = Record) ->
     Steps = [paxos_kv_entity_hint:step(Kind, Id, New) || New =/= none] ++ Record#record.steps,
     case paxos_kv_entity_commit:run(key(Record), Rev, encode(Owner, Record), Steps) of
         {ok, Next} ->
@@ -510,7 +510,7 @@ transact(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id, rev = Rev} 
 
 replace_hint(Owner, Old, none, Record) ->
     swap_and_discard(Owner, Old, Record);
-replace_hint(Owner, Old, New, #record{tenure = #{kind := Kind}, id = Id} = Record) ->
+replace_hint(Owner, Old, New, #record{mandate = #{kind := Kind}, id = Id} = Record) ->
     Create = fun() -> paxos_kv_entity_hint:create(Kind, Id, New, Record#record.hint_value) end,
     case paxos_kv_entity_store:retry(Create) of
         {error, _} = Error ->
@@ -559,7 +559,7 @@ swap(Owner, #record{rev = Rev} = Record) ->
     end.
 
 %% Without room for the hint, the record becomes idle, because a wanted one must have its hint.
-remember(#record{tenure = #{kind := Kind}, id = Id} = Record) ->
+remember(#record{mandate = #{kind := Kind}, id = Id} = Record) ->
     Known = hint_rev(remembered, Record),
     Renew = fun() -> paxos_kv_entity_hint:renew(Kind, Id, remembered, Known) end,
     case paxos_kv_entity_store:retry(Renew) of
@@ -578,9 +578,9 @@ note_hint(Hint, Rev, #record{hint_revs = HintRevs} = Record) ->
 %% The indexer does it, so that a save does not wait, and the instance's tree gets no process.
 discard_hint(none, Record) ->
     Record;
-discard_hint(Hint, #record{tenure = Tenure, id = Id, hint_revs = HintRevs} = Record) ->
+discard_hint(Hint, #record{mandate = Mandate, id = Id, hint_revs = HintRevs} = Record) ->
     _ = [paxos_kv_entity_indexer:discard(Table, Id, Hint, hint_rev(Hint, Record))
-         || #{table := Table} <- [Tenure]],
+         || #{table := Table} <- [Mandate]],
     Record#record{hint_revs = maps:remove(Hint, HintRevs)}.
 
 hint_rev(Hint, #record{hint_revs = HintRevs}) ->
@@ -591,15 +591,15 @@ publish(#record{meta = Meta} = Record) ->
     ok = publish([paxos_kv_entity_hint:of_alarm(Meta)], Record),
     Record.
 
-publish(Hints, #record{tenure = #{table := Table}, id = Id, meta = Meta}) ->
+publish(Hints, #record{mandate = #{table := Table}, id = Id, meta = Meta}) ->
     paxos_kv_entity_table:set_record(Table, Id, paxos_kv_entity_value:version(Meta), Hints);
 publish(_, _) ->
     ok.
 
-decode(Tenure, Id, Value, Rev) ->
+decode(Mandate, Id, Value, Rev) ->
     case paxos_kv_entity_value:decode(Value) of
         {ok, Owner, State, Meta} ->
-            {ok, Owner, #record{tenure = Tenure, id = Id, rev = Rev, state = State, meta = Meta}};
+            {ok, Owner, #record{mandate = Mandate, id = Id, rev = Rev, state = State, meta = Meta}};
         Error ->
             Error
     end.
@@ -607,8 +607,8 @@ decode(Tenure, Id, Value, Rev) ->
 encode(Owner, #record{state = State, meta = Meta}) ->
     paxos_kv_entity_value:encode(Owner, State, Meta).
 
-key(#record{tenure = #{kind := Kind}, id = Id}) ->
+key(#record{mandate = #{kind := Kind}, id = Id}) ->
     paxos_kv_entity_store:record_key(Kind, Id).
 
-version(Tenure) ->
-    maps:get(version, Tenure, 0).
+version(Mandate) ->
+    maps:get(version, Mandate, 0).

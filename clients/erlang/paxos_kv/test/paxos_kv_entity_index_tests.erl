@@ -268,8 +268,8 @@ claim() ->
     Claim.
 
 claim(Fields) ->
-    Tenure = Fields#{kind => kind, owner => {whereis(?MODULE), 1}, remember => true},
-    paxos_kv_entity_record:claim(Tenure, ?ID).
+    Mandate = Fields#{kind => kind, owner => {whereis(?MODULE), 1}, remember => true},
+    paxos_kv_entity_record:claim(Mandate, ?ID).
 
 save(Alarm, Claim) ->
     {ok, Saved} = paxos_kv_entity_record:save({ok, state}, Alarm, Claim),

@@ -21,7 +21,7 @@ func IsFull(err error) bool {
 // withdrawHint deletes a hint that was created for a refused save. Such hints would use up the room
 // for locks. It waits for the result, because the next save may put the same hint.
 func (rs *Records) withdrawHint(hint entitykey.Hint, rev paxos.Rev) {
-	_, _, _ = rs.retry(func() (bucket.Answer, error) { return rs.store.swap(rs.ctx, hint.Key(rs.tenure.Kind), rev, nil) })
+	_, _, _ = rs.retry(func() (bucket.Answer, error) { return rs.store.swap(rs.ctx, hint.Key(rs.mandate.Kind), rev, nil) })
 }
 
 // remember renews the hint of a remembered entity after its claim. Without room for the hint, it

@@ -16,13 +16,13 @@ import (
 
 // putHint creates a hint, unless it exists.
 func (rs *Records) putHint(hint entitykey.Hint, failure entitykey.Failure) (bucket.Answer, error) {
-	return rs.put(hint.Key(rs.tenure.Kind), failure.HintValue())
+	return rs.put(hint.Key(rs.mandate.Kind), failure.HintValue())
 }
 
 // renewHint creates a hint or gives it a new rev, so that each delete that was decided earlier
 // fails.
 func (rs *Records) renewHint(hint entitykey.Hint, failure entitykey.Failure) (paxos.Rev, error) {
-	return rs.overwrite(hint.Key(rs.tenure.Kind), failure.HintValue())
+	return rs.overwrite(hint.Key(rs.mandate.Kind), failure.HintValue())
 }
 
 // storedFailure returns the failure in the hint of an alarm, or zero if it cannot be read.
@@ -30,7 +30,7 @@ func (rs *Records) storedFailure(id string, alarm entitykey.Alarm) (failure enti
 	if alarm.Failures == 0 {
 		return failure
 	}
-	if a, err := rs.get(alarm.Hint(id).Key(rs.tenure.Kind)); err == nil {
+	if a, err := rs.get(alarm.Hint(id).Key(rs.mandate.Kind)); err == nil {
 		failure, _ = entitykey.ParseHintValue(term.Raw(a.Value))
 	}
 	return failure
@@ -38,7 +38,7 @@ func (rs *Records) storedFailure(id string, alarm entitykey.Alarm) (failure enti
 
 // deleteHint deletes one rev of a hint. After a failure the hint stays until it is due.
 func (rs *Records) deleteHint(hint entitykey.Hint, rev paxos.Rev) {
-	_, _ = rs.store.swap(rs.ctx, hint.Key(rs.tenure.Kind), rev, nil)
+	_, _ = rs.store.swap(rs.ctx, hint.Key(rs.mandate.Kind), rev, nil)
 }
 
 // discardHint deletes, in the background, a hint that a swap of the record has made obsolete. rev
@@ -47,7 +47,7 @@ func (rs *Records) discardHint(hint entitykey.Hint, rev paxos.Rev) {
 	rs.inBackground(func() {
 		if !rev.IsZero() {
 			rs.deleteHint(hint, rev)
-		} else if a, err := rs.get(hint.Key(rs.tenure.Kind)); err == nil {
+		} else if a, err := rs.get(hint.Key(rs.mandate.Kind)); err == nil {
 			_, _ = rs.CheckHint(hint, a.Rev) // see deleteHint
 		}
 	})

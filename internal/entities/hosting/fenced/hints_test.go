@@ -78,11 +78,11 @@ func (s *schedule) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value 
 	return s.memoryKeys.swap(ctx, key, rev, value)
 }
 
-// staleTenure returns a tenure whose key is erased, so that its instances overlap with others.
-func (s *schedule) staleTenure(t *testing.T) *Records {
-	rs := s.tenure(t, false)
+// staleMandate returns a mandate whose key is erased, so that its instances overlap with others.
+func (s *schedule) staleMandate(t *testing.T) *Records {
+	rs := s.mandate(t, false)
 	s.erase(rs)
-	rs.store, rs.tenure.Remember, rs.inBackground = s, true, s.spawn
+	rs.store, rs.mandate.Remember, rs.inBackground = s, true, s.spawn
 	return rs
 }
 
@@ -109,7 +109,7 @@ func (s *schedule) poll(rs *Records) {
 	for range 6 {
 		s.pause()
 		for _, hint := range s.hints {
-			if a, err := rs.get(hint.Key(rs.tenure.Kind)); err == nil {
+			if a, err := rs.get(hint.Key(rs.mandate.Kind)); err == nil {
 				_, _ = rs.CheckHint(hint, a.Rev)
 			}
 		}
@@ -128,16 +128,16 @@ func lostHint(t *testing.T, seed uint64) (violation string) {
 	for range 2 {
 		s.spawn(func() {
 			for range 3 {
-				if r := s.staleTenure(t).Open("id"); r.Claim(nil) == nil {
-					hasStarted[r.records.tenure.Owner] = true
+				if r := s.staleMandate(t).Open("id"); r.Claim(nil) == nil {
+					hasStarted[r.records.mandate.Owner] = true
 					s.runInstance(r)
 				}
 			}
 		})
 	}
-	rs := s.staleTenure(t)
+	rs := s.staleMandate(t)
 	s.spawn(func() { s.poll(rs) })
-	lacks := func(hint entitykey.Hint) bool { return s.replica(rs.ctx, hint.Key(rs.tenure.Kind)) == nil }
+	lacks := func(hint entitykey.Hint) bool { return s.replica(rs.ctx, hint.Key(rs.mandate.Kind)) == nil }
 	s.run(func() {
 		e := s.replica(rs.ctx, rs.key("id"))
 		if e == nil {
@@ -165,8 +165,8 @@ func TestHintsSurviveEverySchedule(t *testing.T) {
 
 func TestObsoleteHintsAreDeleted(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
-	rs.tenure.Remember = true
+	rs := m.mandate(t, false)
+	rs.mandate.Remember = true
 	r := claimed(t, rs)
 	require.NoError(t, r.Commit(encoded(1), setAlarm(5), Writes{}, nil))
 	require.NoError(t, r.Commit(encoded(1), setAlarm(4), Writes{}, nil))
@@ -182,8 +182,8 @@ func TestObsoleteHintsAreDeleted(t *testing.T) {
 
 func TestChangeOfAlarmKeepsVersion(t *testing.T) {
 	m := newKeys()
-	older, newer := m.tenure(t, false), m.tenure(t, false)
-	older.tenure.Version, newer.tenure.Version = 1, 2
+	older, newer := m.mandate(t, false), m.mandate(t, false)
+	older.mandate.Version, newer.mandate.Version = 1, 2
 	r := claimed(t, older)
 	require.NoError(t, r.Commit(encoded(1), setAlarm(5), Writes{}, nil))
 	require.NoError(t, r.Release(entitykey.Idle))
@@ -208,11 +208,11 @@ func (s scarceRoom) put(ctx context.Context, key, value etf.Term) (bucket.Answer
 
 func TestBackoffIsStoredWithoutRoomForItsError(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
 	rs.store = scarceRoom{m}
 	require.NoError(t, r.ReplaceAlarm(r.Meta().Alarm, entitykey.Alarm{At: 1, Wake: 9, Failures: 1}, entitykey.Failure{Failures: 1, Error: "down"}))
 	require.EqualValues(t, 9, r.Meta().Alarm.Wake)
-	_, err := m.get(t.Context(), r.Meta().Alarm.Hint(r.id).Key(rs.tenure.Kind))
+	_, err := m.get(t.Context(), r.Meta().Alarm.Hint(r.id).Key(rs.mandate.Kind))
 	require.NoError(t, err)
 }

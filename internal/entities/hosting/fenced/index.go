@@ -15,19 +15,19 @@ import (
 // MarkIndexStale records that hints may be missing. It gives the state of the index a new rev, so a
 // repair that is in progress fails.
 func (rs *Records) MarkIndexStale() error {
-	_, err := rs.overwrite(entitykey.IndexKey(rs.tenure.Kind), entitykey.Stale)
+	_, err := rs.overwrite(entitykey.IndexKey(rs.mandate.Kind), entitykey.Stale)
 	return err
 }
 
 // IndexState returns the entry with the state of the index, which starts as stale.
 func (rs *Records) IndexState() (paxos.Entry, error) {
-	a, err := rs.put(entitykey.IndexKey(rs.tenure.Kind), entitykey.Stale)
+	a, err := rs.put(entitykey.IndexKey(rs.mandate.Kind), entitykey.Stale)
 	return a.Entry, err
 }
 
 // SwapIndexState replaces one rev of the state of the index.
 func (rs *Records) SwapIndexState(ctx context.Context, rev paxos.Rev, state etf.Atom) error {
-	_, err := rs.store.swap(ctx, entitykey.IndexKey(rs.tenure.Kind), rev, state)
+	_, err := rs.store.swap(ctx, entitykey.IndexKey(rs.mandate.Kind), rev, state)
 	return err
 }
 
@@ -41,7 +41,7 @@ func (rs *Records) RenewHintsOf(e watch.Event) error {
 	if r.Alarm.IsSet() {
 		_, err = rs.renewHint(r.Alarm.Hint(id), rs.storedFailure(id, r.Alarm))
 	}
-	if err == nil && rs.tenure.Remember && !r.Idle {
+	if err == nil && rs.mandate.Remember && !r.Idle {
 		_, err = rs.renewHint(entitykey.Remembered(id), entitykey.Failure{})
 	}
 	return err

@@ -15,7 +15,7 @@ import (
 // fenced all earlier instances, so none can create the receipt afterwards. If the key has a
 // fingerprint, Receipt also reads that of the receipt, which is "" if it has none.
 func (r *Record) Receipt(key entitykey.CallKey) (reply term.Raw, fingerprint string, _ error) {
-	kind := r.records.tenure.Kind
+	kind := r.records.mandate.Kind
 	reply, expiresAt, err := r.readReceiptKey(entitykey.ReceiptKey(kind, r.id, key.ID))
 	if reply == nil || key.Fingerprint == "" {
 		return reply, "", err

@@ -51,7 +51,7 @@ func (r *Record) Meta() entitykey.Meta {
 }
 
 // IsOlder reports whether a host with a lower version has saved the state.
-func (r *Record) IsOlder() bool { return r.Meta().Version < r.records.tenure.Version }
+func (r *Record) IsOlder() bool { return r.Meta().Version < r.records.mandate.Version }
 
 func (r *Record) setSaved(rev paxos.Rev, c entitykey.Content) {
 	r.rev, r.saved = rev, c
@@ -71,7 +71,7 @@ func (r *Record) Failure() error {
 	return nil
 }
 
-// Claim makes the tenure the owner, and loads the state. known is a recent entry of the record, or
+// Claim makes the mandate the owner, and loads the state. known is a recent entry of the record, or
 // nil.
 func (r *Record) Claim(known *paxos.Entry) error {
 	return r.records.throttled(func() (err error) {
@@ -108,7 +108,7 @@ func (r *Record) releasedReplica() *paxos.Entry {
 		return nil
 	}
 	value, err := entitykey.ParseRecord(term.Raw(e.Value))
-	if err != nil || value.Owner != (entitykey.Owner{}) || value.Version > r.records.tenure.Version {
+	if err != nil || value.Owner != (entitykey.Owner{}) || value.Version > r.records.mandate.Version {
 		return nil
 	}
 	return e
@@ -118,7 +118,7 @@ func (r *Record) releasedReplica() *paxos.Entry {
 func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) {
 	var a bucket.Answer
 	if known == nil {
-		a, err = r.records.put(r.records.key(r.id), entitykey.Content{}.Value(r.records.tenure.Owner.Term()))
+		a, err = r.records.put(r.records.key(r.id), entitykey.Content{}.Value(r.records.mandate.Owner.Term()))
 		if IsFull(err) {
 			return nil, ErrNoRoomForRecord
 		} else if err != nil {
@@ -130,16 +130,16 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 	if err == nil {
 		err = r.records.mayReplace(previous.Owner)
 	}
-	if err == nil && previous.Version > r.records.tenure.Version {
-		err = VersionError{Stored: previous.Version, own: r.records.tenure.Version}
+	if err == nil && previous.Version > r.records.mandate.Version {
+		err = VersionError{Stored: previous.Version, own: r.records.mandate.Version}
 	}
 	if err == nil && !a.Created {
-		a, _, err = r.swap(known.Rev, previous.Value(r.records.tenure.Owner.Term()))
+		a, _, err = r.swap(known.Rev, previous.Value(r.records.mandate.Owner.Term()))
 	}
 	switch {
 	case err == nil:
 		r.setSaved(a.Rev, previous.Content)
-		if r.records.tenure.Remember && !previous.IsWanted() { // a wanted entity has its hint
+		if r.records.mandate.Remember && !previous.IsWanted() { // a wanted entity has its hint
 			err = r.remember()
 		}
 	case errors.Is(err, status.ErrChanged):
@@ -220,7 +220,7 @@ func (r *Record) change(span *tracing.RequestSpan, write func() error) error {
 func (r *Record) contentOf(state term.Raw, change AlarmChange) entitykey.Content {
 	next := entitykey.Content{State: state}
 	if state != nil {
-		next.Meta = entitykey.Meta{Alarm: change(r.saved.Alarm), Version: r.records.tenure.Version}
+		next.Meta = entitykey.Meta{Alarm: change(r.saved.Alarm), Version: r.records.mandate.Version}
 	}
 	return next
 }
@@ -291,7 +291,7 @@ func (r *Record) discardAlarmHint(old entitykey.Alarm) {
 // swapContent repeats an indeterminate swap with the same rev. If the record then has this owner
 // and this content, the first swap has taken effect.
 func (r *Record) swapContent(next entitykey.Content) error {
-	a, uncertain, err := r.swap(r.rev, next.Value(r.records.tenure.Owner.Term()))
+	a, uncertain, err := r.swap(r.rev, next.Value(r.records.mandate.Owner.Term()))
 	if uncertain && errors.Is(err, status.ErrChanged) {
 		if r.isOwn(a.Value, next) {
 			err = nil
@@ -309,5 +309,5 @@ func (r *Record) swapContent(next entitykey.Content) error {
 // isOwn reports whether a value of the record has this owner and a content.
 func (r *Record) isOwn(value paxos.Value, c entitykey.Content) bool {
 	current, err := entitykey.ParseRecord(term.Raw(value))
-	return err == nil && current.Owner == r.records.tenure.Owner && current.Meta == c.Meta && bytes.Equal(current.State, c.State)
+	return err == nil && current.Owner == r.records.mandate.Owner && current.Meta == c.Meta && bytes.Equal(current.State, c.State)
 }

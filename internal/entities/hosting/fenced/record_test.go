@@ -112,23 +112,23 @@ func encoded(v any) term.Raw {
 
 func newKeys() *memoryKeys { return &memoryKeys{entries: make(map[string]paxos.Entry)} }
 
-// tenure puts the key of a new host, which knows no other hosts.
-func (m *memoryKeys) tenure(t *testing.T, singleton bool) *Records {
+// mandate puts the key of a new host, which knows no other hosts.
+func (m *memoryKeys) mandate(t *testing.T, singleton bool) *Records {
 	rs := &Records{ctx: t.Context(), store: m, inFlight: make(chan struct{}, 1), inBackground: func(f func()) { f() }}
-	rs.tenure = Tenure{Kind: etf.Atom("kind"), Singleton: singleton, IsLive: func(entitykey.Owner) bool { return false }}
-	rs.tenure.HostKey = func(host etf.Pid) etf.Term {
+	rs.mandate = Mandate{Kind: etf.Atom("kind"), Singleton: singleton, IsLive: func(entitykey.Owner) bool { return false }}
+	rs.mandate.HostKey = func(host etf.Pid) etf.Term {
 		if singleton {
 			return "lock"
 		}
 		return host
 	}
-	rs.tenure.Owner.Pid = etf.Pid{Node: "n@h", ID: m.counter + 1, Creation: 1}
-	rs.tenure.Owner.Token = m.set(rs.tenure.HostKey(rs.tenure.Owner.Pid), entitykey.Serving).Rev.Counter
+	rs.mandate.Owner.Pid = etf.Pid{Node: "n@h", ID: m.counter + 1, Creation: 1}
+	rs.mandate.Owner.Token = m.set(rs.mandate.HostKey(rs.mandate.Owner.Pid), entitykey.Serving).Rev.Counter
 	return rs
 }
 
 // erase erases the key of a host, which does not notice that.
-func (m *memoryKeys) erase(rs *Records) { m.set(rs.tenure.HostKey(rs.tenure.Owner.Pid), nil) }
+func (m *memoryKeys) erase(rs *Records) { m.set(rs.mandate.HostKey(rs.mandate.Owner.Pid), nil) }
 
 func claimed(t *testing.T, rs *Records) *Record {
 	r := rs.Open("id")
@@ -138,10 +138,10 @@ func claimed(t *testing.T, rs *Records) *Record {
 
 func TestClaimFencesPreviousOwner(t *testing.T) {
 	m := newKeys()
-	first, second := m.tenure(t, false), m.tenure(t, false)
+	first, second := m.mandate(t, false), m.mandate(t, false)
 	stale := claimed(t, first)
 	require.NoError(t, stale.Commit(encoded(1), KeepAlarm, Writes{}, nil))
-	require.Equal(t, OwnedError{first.tenure.Owner}, second.Open("id").Claim(nil))
+	require.Equal(t, OwnedError{first.mandate.Owner}, second.Open("id").Claim(nil))
 
 	m.erase(first)
 	successor := claimed(t, second)
@@ -153,7 +153,7 @@ func TestClaimFencesPreviousOwner(t *testing.T) {
 
 func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	m.set(rs.key("id"), etf.Tuple{entitykey.Wanted, encoded(5)})
 	require.Equal(t, encoded(5), claimed(t, rs).saved.State)
 	require.Zero(t, m.puts)
@@ -162,14 +162,14 @@ func TestClaimOfReleasedRecordIsOneSwap(t *testing.T) {
 
 func TestOutdatedReplicaDoesNotMisleadClaim(t *testing.T) {
 	m := newKeys()
-	first, second := m.tenure(t, false), m.tenure(t, false)
+	first, second := m.mandate(t, false), m.mandate(t, false)
 	key := first.key("id")
-	owned := m.set(key, etf.Tuple{first.tenure.Owner.Term(), encoded(1)}).Entry
+	owned := m.set(key, etf.Tuple{first.mandate.Owner.Term(), encoded(1)}).Entry
 	released := m.set(key, etf.Tuple{entitykey.Idle, encoded(2)}).Entry
 	for _, m.outdated = range []*paxos.Entry{&owned, &released} {
 		m.set(key, etf.Tuple{entitykey.Idle, encoded(3)})
 		require.Equal(t, encoded(3), claimed(t, second).saved.State)
-		require.Equal(t, OwnedError{second.tenure.Owner}, first.Open("id").Claim(nil))
+		require.Equal(t, OwnedError{second.mandate.Owner}, first.Open("id").Claim(nil))
 		m.set(key, nil)
 		require.Nil(t, claimed(t, second).saved.State)
 	}
@@ -182,7 +182,7 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newKeys()
-			r := claimed(t, m.tenure(t, false))
+			r := claimed(t, m.mandate(t, false))
 			m.lose = lose
 			require.NoError(t, r.Commit(encoded(1), KeepAlarm, Writes{}, nil))
 			require.Equal(t, 1, m.swaps)
@@ -194,7 +194,7 @@ func TestIndeterminateSaveTakesEffectOnce(t *testing.T) {
 func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 	t.Run("same state", func(t *testing.T) {
 		m := newKeys()
-		first, second := m.tenure(t, false), m.tenure(t, false)
+		first, second := m.mandate(t, false), m.mandate(t, false)
 		r := claimed(t, first)
 		m.lose = func(func()) {
 			m.erase(first)
@@ -204,40 +204,40 @@ func TestIndeterminateSaveIsNotConfirmedByAnotherWrite(t *testing.T) {
 	})
 	t.Run("same owner", func(t *testing.T) {
 		m := newKeys()
-		r := claimed(t, m.tenure(t, false))
-		m.lose = func(func()) { m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)}) }
+		r := claimed(t, m.mandate(t, false))
+		m.lose = func(func()) { m.set(r.records.key(r.id), etf.Tuple{r.records.mandate.Owner.Term(), encoded(9)}) }
 		require.ErrorIs(t, r.Commit(encoded(1), KeepAlarm, Writes{}, nil), status.ErrIndeterminate)
 	})
 }
 
 func TestIndeterminateClaimAndReleaseKeepState(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	m.set(rs.key("id"), etf.Tuple{entitykey.Idle, encoded(5)})
 	m.lose = func(apply func()) { apply() }
 	r := claimed(t, rs)
 	m.lose = func(apply func()) { apply() }
 	r.Release(entitykey.Wanted)
-	require.Equal(t, encoded(5), claimed(t, m.tenure(t, false)).saved.State)
+	require.Equal(t, encoded(5), claimed(t, m.mandate(t, false)).saved.State)
 }
 
 func TestReleaseKeepsRestoredState(t *testing.T) {
 	m := newKeys()
-	r := claimed(t, m.tenure(t, false))
-	m.set(r.records.key(r.id), etf.Tuple{r.records.tenure.Owner.Term(), encoded(9)})
+	r := claimed(t, m.mandate(t, false))
+	m.set(r.records.key(r.id), etf.Tuple{r.records.mandate.Owner.Term(), encoded(9)})
 	r.Release(entitykey.Idle)
-	require.Equal(t, encoded(9), claimed(t, m.tenure(t, false)).saved.State)
+	require.Equal(t, encoded(9), claimed(t, m.mandate(t, false)).saved.State)
 }
 
 func TestStaleSingletonCannotClaimLate(t *testing.T) {
 	m := newKeys()
-	stale := m.tenure(t, true).Open("")
-	successor := m.tenure(t, true).Open("")
+	stale := m.mandate(t, true).Open("")
+	successor := m.mandate(t, true).Open("")
 	require.NoError(t, successor.Commit(encoded(1), KeepAlarm, Writes{}, nil))
 	successor.Release(entitykey.Idle)
 	require.ErrorIs(t, stale.Commit(encoded(2), KeepAlarm, Writes{}, nil), status.ErrErased)
 
-	state, err := m.tenure(t, true).Open("").Load()
+	state, err := m.mandate(t, true).Open("").Load()
 	require.NoError(t, err)
 	require.Equal(t, encoded(1), state)
 }
@@ -245,7 +245,7 @@ func TestStaleSingletonCannotClaimLate(t *testing.T) {
 func TestForeignValueIsNotOverwritten(t *testing.T) {
 	for _, value := range []etf.Term{"text", etf.Tuple{}, etf.Tuple{1, 2}, etf.Tuple{etf.Tuple{1, 2}}, etf.Tuple{entitykey.Idle, 1, 2}} {
 		m := newKeys()
-		rs := m.tenure(t, false)
+		rs := m.mandate(t, false)
 		m.set(rs.key("id"), value)
 		require.ErrorIs(t, rs.Open("id").Claim(nil), entitykey.ErrForeignRecord)
 		require.Zero(t, m.swaps)
@@ -264,7 +264,7 @@ func (f failingSwaps) swap(context.Context, etf.Term, paxos.Rev, etf.Term) (buck
 
 func TestUnknownErrorOfSaveIsIndeterminate(t *testing.T) {
 	for cause, want := range map[error]bool{errors.New("new cause"): true, status.ErrTooLarge: false, status.ErrChanged: false} {
-		r := claimed(t, newKeys().tenure(t, false))
+		r := claimed(t, newKeys().mandate(t, false))
 		r.records.store = failingSwaps{r.records.store, cause}
 		err := r.Commit(encoded(1), KeepAlarm, Writes{}, nil)
 		require.ErrorIs(t, err, cause)

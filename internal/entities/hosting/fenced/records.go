@@ -36,8 +36,8 @@ func (e VersionError) Error() string {
 	return fmt.Sprintf("the state has version %d, and this host version %d; start a host with version %[1]d or higher", e.Stored, e.own)
 }
 
-// Tenure describes the time for which a host holds its key.
-type Tenure struct {
+// Mandate describes the time for which a host holds its key.
+type Mandate struct {
 	Kind      etf.Term
 	Owner     entitykey.Owner
 	Singleton bool
@@ -50,29 +50,29 @@ type Tenure struct {
 	IsLive func(entitykey.Owner) bool
 }
 
-// Records is one tenure's access to the records of its kind.
+// Records is one mandate's access to the records of its kind.
 type Records struct {
-	// ctx is canceled when the instances of the tenure are killed. Operations are repeated until
+	// ctx is canceled when the instances of the mandate are killed. Operations are repeated until
 	// then.
-	ctx    context.Context
-	store  keys
-	tenure Tenure
+	ctx     context.Context
+	store   keys
+	mandate Mandate
 	// inFlight has an element for each claim or release in progress.
 	inFlight chan struct{}
 	// inBackground runs a function for which the caller need not wait.
 	inBackground func(func())
-	// gone has the owners whose tenure is known to be over.
+	// gone has the owners whose mandate is known to be over.
 	gone sync.Map
 }
 
-// NewRecords returns the records of a tenure that ends with ctx. maxConcurrent limits the claims
+// NewRecords returns the records of a mandate that ends with ctx. maxConcurrent limits the claims
 // and releases in progress. inBackground runs the deletes of obsolete hints.
-func NewRecords(ctx context.Context, b *bucket.Bucket, t Tenure, maxConcurrent int, inBackground func(func())) *Records {
-	return &Records{ctx: ctx, store: bucketKeys{b}, tenure: t,
+func NewRecords(ctx context.Context, b *bucket.Bucket, t Mandate, maxConcurrent int, inBackground func(func())) *Records {
+	return &Records{ctx: ctx, store: bucketKeys{b}, mandate: t,
 		inFlight: make(chan struct{}, maxConcurrent), inBackground: inBackground}
 }
 
-func (rs *Records) key(id string) etf.Term { return entitykey.RecordKey(rs.tenure.Kind, id) }
+func (rs *Records) key(id string) etf.Term { return entitykey.RecordKey(rs.mandate.Kind, id) }
 
 // Open returns the record of an entity for a new instance, without a store operation.
 func (rs *Records) Open(id string) *Record { return &Record{records: rs, id: id} }
@@ -88,8 +88,8 @@ func (rs *Records) throttled(f func() error) error {
 	}
 }
 
-// retry repeats an operation until its result is definite, or the tenure is over. uncertain reports
-// that an earlier attempt may have taken effect.
+// retry repeats an operation until its result is definite, or the mandate is over. uncertain
+// reports that an earlier attempt may have taken effect.
 func (rs *Records) retry(operation func() (bucket.Answer, error)) (a bucket.Answer, uncertain bool, err error) {
 	for delay := minRetryDelay; rs.ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		a, err = operation()
@@ -102,7 +102,7 @@ func (rs *Records) retry(operation func() (bucket.Answer, error)) (a bucket.Answ
 	return bucket.Answer{}, uncertain, fmt.Errorf("%w: the host has lost its key, or has stopped", status.ErrErased)
 }
 
-// isTransient reports whether an error passes, or is followed by the end of the tenure.
+// isTransient reports whether an error passes, or is followed by the end of the mandate.
 func isTransient(err error) bool {
 	return errors.Is(err, status.ErrIndeterminate) || errors.Is(err, status.ErrBusy) || errors.Is(err, status.ErrNoQuorum) ||
 		errors.Is(err, status.ErrClosed)
@@ -150,29 +150,29 @@ func isConflict(err error) bool {
 
 // holdsKey reports whether an owner's host key exists, by a linearizable read.
 func (rs *Records) holdsKey(o entitykey.Owner) (bool, error) {
-	a, err := rs.get(rs.tenure.HostKey(o.Pid))
+	a, err := rs.get(rs.mandate.HostKey(o.Pid))
 	if errors.Is(err, status.ErrNotFound) {
 		return false, nil
 	}
 	return err == nil && a.Since().Counter == o.Token, err
 }
 
-// mayReplace returns nil if the tenure may take a record from an owner that the caller has just
+// mayReplace returns nil if the mandate may take a record from an owner that the caller has just
 // read.
 func (rs *Records) mayReplace(previous entitykey.Owner) error {
-	if rs.tenure.Singleton {
+	if rs.mandate.Singleton {
 		// A singleton claims late, perhaps after a successor has come and gone. If it has the lock,
 		// no other owner does.
-		held, err := rs.holdsKey(rs.tenure.Owner)
+		held, err := rs.holdsKey(rs.mandate.Owner)
 		if err == nil && !held {
 			err = fmt.Errorf("%w: the lock of the singleton is lost", status.ErrErased)
 		}
 		return err
 	}
-	if _, gone := rs.gone.Load(previous); gone || previous == (entitykey.Owner{}) || previous == rs.tenure.Owner {
+	if _, gone := rs.gone.Load(previous); gone || previous == (entitykey.Owner{}) || previous == rs.mandate.Owner {
 		return nil
 	}
-	if rs.tenure.IsLive(previous) {
+	if rs.mandate.IsLive(previous) {
 		return OwnedError{previous}
 	}
 	held, err := rs.holdsKey(previous)

@@ -32,7 +32,8 @@ func (r *Record) Delete() error {
 	return err
 }
 
-// Disown releases a record that names the tenure although the entity is absent, as after a restore.
+// Disown releases a record that names the mandate although the entity is absent, as after a
+// restore.
 func (r *Record) Disown(to etf.Atom) {
 	_ = r.records.throttled(func() error { // see replaceOwner
 		a, err := r.records.get(r.records.key(r.id))
@@ -40,7 +41,7 @@ func (r *Record) Disown(to etf.Atom) {
 			return err
 		}
 		current, err := entitykey.ParseRecord(term.Raw(a.Value))
-		if err != nil || current.Owner != r.records.tenure.Owner {
+		if err != nil || current.Owner != r.records.mandate.Owner {
 			return err
 		}
 		r.setSaved(a.Rev, current.Content)
@@ -64,12 +65,12 @@ func (r *Record) replaceOwner(to etf.Atom, keep bool) error {
 			return err
 		}
 		current, parseErr := entitykey.ParseRecord(term.Raw(a.Value))
-		if parseErr != nil || current.Owner != r.records.tenure.Owner {
+		if parseErr != nil || current.Owner != r.records.mandate.Owner {
 			return err
 		}
 		rev, content = a.Rev, current.Content
 	}
-	if to == entitykey.Idle && r.records.tenure.Remember {
+	if to == entitykey.Idle && r.records.mandate.Remember {
 		r.records.discardHint(entitykey.Remembered(r.id), r.rememberedHint)
 	}
 	return nil

@@ -36,11 +36,11 @@ func (r *Record) transact(next entitykey.Content, w Writes) error {
 	var steps []bucket.Step
 	if next.Alarm.IsSet() && next.Alarm.Token == 0 {
 		next.Alarm.Token = r.rev.Counter
-		hint := bucket.Query{Key: next.Alarm.Hint(r.id).Key(r.records.tenure.Kind), Value: entitykey.HintValue}
+		hint := bucket.Query{Key: next.Alarm.Hint(r.id).Key(r.records.mandate.Kind), Value: entitykey.HintValue}
 		steps = append(steps, bucket.Step{Kind: txn.Set, Query: hint})
 	}
 	steps = append(steps, bucket.Step{Kind: txn.IfRev, Query: bucket.Query{Key: key}, Rev: r.rev})
-	steps = append(steps, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: next.Value(r.records.tenure.Owner.Term())}})
+	steps = append(steps, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: next.Value(r.records.mandate.Owner.Term())}})
 	if err := r.commitSteps(append(steps, w.steps...)); err != nil {
 		return err
 	}

@@ -18,14 +18,14 @@ func claimedWithState(t *testing.T, rs *Records) *Record {
 
 // receiptOf returns writes with the receipt of a key, and counts their commits.
 func receiptOf(rs *Records, key string, commits *int) (w Writes) {
-	w.AddReceipt(entitykey.ReceiptKey(rs.tenure.Kind, "id", key), encoded("reply"), 1)
+	w.AddReceipt(entitykey.ReceiptKey(rs.mandate.Kind, "id", key), encoded("reply"), 1)
 	w.OnCommit(func() { *commits++ })
 	return w
 }
 
 func TestLostCommitIsRepeatedWithItsRev(t *testing.T) {
 	m, commits := newKeys(), 0
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
 	m.lose = func(func()) {}
 	require.NoError(t, r.CommitUnchanged(receiptOf(rs, "key", &commits), nil))
@@ -35,7 +35,7 @@ func TestLostCommitIsRepeatedWithItsRev(t *testing.T) {
 
 func TestEqualValueDoesNotProveCommit(t *testing.T) {
 	m, commits := newKeys(), 0
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
 	m.lose = func(func()) { m.set(rs.key("id"), term.Raw(m.entries[term.Format(rs.key("id"))].Value)) } // an abort
 	err := r.CommitUnchanged(receiptOf(rs, "key", &commits), nil)
@@ -45,12 +45,12 @@ func TestEqualValueDoesNotProveCommit(t *testing.T) {
 
 func TestCommitAdoptsNoRevOfSuccessor(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
 	w := receiptOf(rs, "key", new(int))
 	w.OnCommit(func() {
 		m.erase(rs)
-		require.NoError(t, m.tenure(t, false).Open("id").Claim(nil))
+		require.NoError(t, m.mandate(t, false).Open("id").Claim(nil))
 	})
 	err := r.Commit(encoded("next"), KeepAlarm, w, nil)
 	require.ErrorIs(t, r.Commit(encoded("stale"), KeepAlarm, Writes{}, nil), status.ErrChanged, "an instance has adopted the rev of its successor")
@@ -59,13 +59,13 @@ func TestCommitAdoptsNoRevOfSuccessor(t *testing.T) {
 
 func TestHintCommitsWithItsAlarm(t *testing.T) {
 	m := newKeys()
-	rs := m.tenure(t, false)
+	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
 	at := func(ms int64) AlarmChange {
 		return func(entitykey.Alarm) entitykey.Alarm { return entitykey.Alarm{At: ms, Wake: ms} }
 	}
 	require.NoError(t, r.Commit(encoded("first"), at(5), Writes{}, nil))
-	hintKey := func() string { return term.Format(r.Meta().Alarm.Hint("id").Key(rs.tenure.Kind)) }
+	hintKey := func() string { return term.Format(r.Meta().Alarm.Hint("id").Key(rs.mandate.Kind)) }
 	old, keys := hintKey(), len(m.entries)
 	m.lose = func(func()) { require.Len(t, m.entries, keys, "a hint precedes its transaction") }
 	require.NoError(t, r.Commit(encoded("second"), at(7), receiptOf(rs, "key", new(int)), nil))

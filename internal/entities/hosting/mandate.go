@@ -25,11 +25,11 @@ const (
 	maxConcurrent = 128
 )
 
-// owner identifies a tenure.
+// owner identifies a mandate.
 type owner = entitykey.Owner
 
-// tenure is the time for which a host holds its key.
-type tenure struct {
+// mandate is the time for which a host holds its key.
+type mandate struct {
 	host *Host
 	*hostKey
 	records  *fenced.Records
@@ -42,10 +42,10 @@ type tenure struct {
 	kill     context.CancelFunc
 	stranded strandedReport
 
-	slots map[string]*slot
+	entities map[string]*hostedEntity
 	// feeder is set once a repeatable host polls for messages.
 	feeder *messages.Feeder
-	// claiming is the number of slots whose claim is not over.
+	// claiming is the number of hosted entities whose claim is not over.
 	claiming int
 	phase    drainPhase
 	// lostCasts counts the acknowledged casts that are dropped while isCountingLosses is set, which
@@ -54,22 +54,22 @@ type tenure struct {
 	isCountingLosses bool
 }
 
-// acquire waits for the host key, and starts a tenure.
-func (h *Host) acquire(value etf.Term) (*tenure, error) {
+// acquire waits for the host key, and starts a mandate.
+func (h *Host) acquire(value etf.Term) (*mandate, error) {
 	key, err := h.lock(value)
 	if err != nil {
 		return nil, err
 	}
-	t := &tenure{host: h, hostKey: key, owner: owner{Pid: h.self, Token: key.hold.Rev.Counter}, began: time.Now(), slots: make(map[string]*slot)}
-	t.running, t.kill = context.WithCancel(h.alive)
-	t.records = fenced.NewRecords(t.running, key.bucket, fenced.Tenure{Kind: h.kind, Owner: t.owner, Singleton: h.singleton,
+	m := &mandate{host: h, hostKey: key, owner: owner{Pid: h.self, Token: key.hold.Rev.Counter}, began: time.Now(), entities: make(map[string]*hostedEntity)}
+	m.running, m.kill = context.WithCancel(h.alive)
+	m.records = fenced.NewRecords(m.running, key.bucket, fenced.Mandate{Kind: h.kind, Owner: m.owner, Singleton: h.singleton,
 		Remember: h.Remember, Version: h.Version, HostKey: h.keyOf, IsLive: h.isKnownLive}, maxConcurrent, boundedGo(maxConcurrent))
-	t.messages = messages.Store{Bucket: key.bucket, Kind: h.kind, Backoff: alarmBackoff}
-	context.AfterFunc(t.held, t.onLoss)
+	m.messages = messages.Store{Bucket: key.bucket, Kind: h.kind, Backoff: alarmBackoff}
+	context.AfterFunc(m.held, m.onLoss)
 	h.mu.Lock()
 	defer h.unlock()
-	h.tenure = t
-	return t, nil
+	h.mandate = m
+	return m, nil
 }
 
 // boundedGo returns a function that starts a goroutine, once fewer than limit others are running.
@@ -89,92 +89,92 @@ func (h *Host) isKnownLive(o owner) bool { return h.members.Load().has(o) }
 
 // onLoss stops the instances when the key may be lost, or is unlocked. Until they are killed they
 // may reply and save, because the rev of a record protects its state.
-func (t *tenure) onLoss() {
-	h := t.host
+func (m *mandate) onLoss() {
+	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
-	if len(t.slots) == 0 {
-		t.kill()
+	if len(m.entities) == 0 {
+		m.kill()
 		return
 	}
-	time.AfterFunc(lossTimeout, t.kill)
+	time.AfterFunc(lossTimeout, m.kill)
 	if h.active.Err() == nil && !h.store.Driver.IsStopped() {
 		h.log().Warn("stopping the instances on this node, because another node may start them",
-			"instances", len(t.slots), "cause", context.Cause(t.held))
+			"instances", len(m.entities), "cause", context.Cause(m.held))
 	}
-	for _, s := range t.slots {
-		s.step(lifecycle.KeyLost)
+	for _, e := range m.entities {
+		e.step(lifecycle.KeyLost)
 	}
 }
 
-// close ends the tenure. The erasure of the key frees every record that still names it.
-func (t *tenure) close() {
-	t.kill()
-	t.unlock()
+// close ends the mandate. The erasure of the key frees every record that still names it.
+func (m *mandate) close() {
+	m.kill()
+	m.unlock()
 }
 
 // isOver reports whether the key may be lost or the node has stopped, either of which explains
 // every other failure.
-func (t *tenure) isOver() bool { return t.held.Err() != nil || t.host.store.Driver.IsStopped() }
+func (m *mandate) isOver() bool { return m.held.Err() != nil || m.host.store.Driver.IsStopped() }
 
-// isAccepting reports whether the tenure may start entities.
-func (t *tenure) isAccepting() bool { return t.held.Err() == nil && t.host.active.Err() == nil }
+// isAccepting reports whether the mandate may start entities.
+func (m *mandate) isAccepting() bool { return m.held.Err() == nil && m.host.active.Err() == nil }
 
 // serve moves and restarts entities until the key is lost, or the host has drained.
-func (t *tenure) serve() {
-	h := t.host
-	accepting, stop := context.WithCancel(t.held)
+func (m *mandate) serve() {
+	h := m.host
+	accepting, stop := context.WithCancel(m.held)
 	defer stop()
 	defer context.AfterFunc(h.active, stop)()
 	var tasks sync.WaitGroup
-	tasks.Go(func() { t.rebalance(accepting) })
-	tasks.Go(func() { h.keepInfo(accepting, t.bucket) })
+	tasks.Go(func() { m.rebalance(accepting) })
+	tasks.Go(func() { h.keepInfo(accepting, m.bucket) })
 	// The drain does not wait for the following tasks, which may be retrying in the store.
 	if h.hasIndex() {
-		go t.maintainIndex(accepting)
+		go m.maintainIndex(accepting)
 	}
 	if h.Remember {
-		go t.restartRemembered(accepting)
+		go m.restartRemembered(accepting)
 	}
 	if h.alarms {
-		go t.pollAlarms(accepting)
+		go m.pollAlarms(accepting)
 	} else {
-		go t.countUnhandledAlarms(accepting)
+		go m.countUnhandledAlarms(accepting)
 	}
 	if h.isRepeatable() {
-		go t.feedMessages(accepting)
+		go m.feedMessages(accepting)
 	}
 	tasks.Wait()
-	if t.held.Err() == nil {
-		t.drain()
+	if m.held.Err() == nil {
+		m.drain()
 	}
-	t.awaitEmpty(t.running) // the key may still exist, and keeps successors out until the instances are killed
+	m.awaitEmpty(m.running) // the key may still exist, and keeps successors out until the instances are killed
 }
 
-// snapshot returns the current slots.
-func (t *tenure) snapshot() []*slot {
-	t.host.mu.Lock()
-	defer t.host.unlock()
-	return slices.Collect(maps.Values(t.slots))
+// snapshot returns the current hosted entities.
+func (m *mandate) snapshot() []*hostedEntity {
+	m.host.mu.Lock()
+	defer m.host.unlock()
+	return slices.Collect(maps.Values(m.entities))
 }
 
 // accept passes an attempt to its entity. It is called with mu held.
-func (t *tenure) accept(a *attempt) {
-	h := t.host
-	s := t.slots[a.ID]
+func (m *mandate) accept(a *attempt) {
+	h := m.host
+	e := m.entities[a.ID]
 	switch {
 	case a.Op == adopt:
-		t.adopt(a)
-	case t.held.Err() != nil, s == nil && !t.isAccepting():
+		m.adopt(a)
+	case m.held.Err() != nil, e == nil && !m.isAccepting():
 		h.answer(a, outcome{verdict: unavailable})
-	case s != nil && !s.admits(a), s == nil && (t.claiming >= maxHostRequests || !h.waiting.admits(&a.Request)):
+	case e != nil && !e.admits(a), e == nil && (m.claiming >= maxHostRequests || !h.waiting.admits(&a.Request)):
 		h.stats.Refusals.Add(1)
 		h.answer(a, outcome{verdict: busy})
-	case s != nil:
-		s.enqueue(a, lifecycle.Requested)
+	case e != nil:
+		e.enqueue(a, lifecycle.Requested)
 	case h.isHomeOf(a.ID):
-		t.newSlot(a.ID).enqueue(a, lifecycle.Requested)
+		m.newHostedEntity(a.ID).enqueue(a, lifecycle.Requested)
 	default:
-		t.newSlot(a.ID).enqueue(a, lifecycle.Misrouted)
+		m.newHostedEntity(a.ID).enqueue(a, lifecycle.Misrouted)
 	}
 }
