@@ -11,9 +11,9 @@ type (
 		Prefix, Key Key
 		// Serial orders the reports of one incarnation.
 		Serial uint64
-		// Ticket is the arrival time of the waiter, on a hybrid logical clock; 0 if no waiter is
+		// Timestamp is the arrival time of the waiter, on a hybrid logical clock; 0 if no waiter is
 		// left.
-		Ticket uint64
+		Timestamp uint64
 		// Used is the number of the last Proceed that the sender has used or declined.
 		Used uint64
 		// Seen is the entry that the last put has found or created, or in a report to a new
@@ -24,12 +24,12 @@ type (
 		// Repeated marks a periodic repetition, to which the coordinator replies with Contended.
 		Repeated bool
 	}
-	// Proceed gives the waiter with a ticket its turn to put the key. With ticket 0 it revokes a
-	// turn that has not started.
+	// Proceed gives the waiter with a timestamp its turn to put the key. With timestamp 0 it
+	// revokes a turn that has not started.
 	Proceed struct {
-		Key    Key
-		Ticket uint64
-		// Number identifies the turn. It is above all tickets that the coordinator has received.
+		Key       Key
+		Timestamp uint64
+		// Number identifies the turn. It is above all timestamps that the coordinator has received.
 		Number uint64
 		// Contended reports that the waiter had to wait, or that others are waiting.
 		Contended bool

@@ -81,7 +81,7 @@ func awaitQueued(ctx context.Context, t *testing.T, c *paxoskvtest.Cluster, n in
 	expect.Within(expect.Timeout, func() bool { return ctx.Err() != nil || storetest.WaitersOn(c, 0, 1, 2, 3) >= n })
 	queuedAt := time.Now().UnixMilli()
 	// Info queries every member, and connections keep the order of messages. So the first pass
-	// follows the reports to the coordinator, and the second follows its replies. Tickets from
+	// follows the reports to the coordinator, and the second follows its replies. Timestamps from
 	// different nodes are ordered by the millisecond.
 	for pass := 0; ctx.Err() == nil && (pass < 2 || time.Now().UnixMilli() == queuedAt); pass++ {
 		for node := range 4 {

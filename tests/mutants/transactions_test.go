@@ -66,6 +66,6 @@ var transactions = []fault{
 		one("internal/store/txn/queue.go", "hasAll || p.moves >= maxMoves", "hasAll"),
 		ofTxn("TestLoopsOnSingleKeysStarveNoWaiterForBoth"), "Error Trace"},
 	{"a queued attempt that goes before the older ones of its other key",
-		one("internal/store/txn/queue.go", "oldest == nil || q.waiting[0].ticket < oldest.waiting[0].ticket", "oldest == nil"),
+		one("internal/store/txn/queue.go", "oldest == nil || q.waiting[0].sequence < oldest.waiting[0].sequence", "oldest == nil"),
 		ofTxn("TestLoopsOnBothKeysStarveNoWaiterForOne"), "Error Trace"},
 }

@@ -150,26 +150,26 @@ func (r *lockRequest) wait(seen paxos.Rev) {
 	}
 }
 
-// join adds a new waiter for the request, which resumes a ticket unless that is 0.
-func (r *lockRequest) join(seen paxos.Rev, ticket uint64) {
+// join adds a new waiter for the request, which resumes a timestamp unless that is 0.
+func (r *lockRequest) join(seen paxos.Rev, timestamp uint64) {
 	l := r.on
-	r.waiter = &lockqueue.Waiter{Prefix: "x", Key: lockKey, Client: r, Resumes: ticket}
+	r.waiter = &lockqueue.Waiter{Prefix: "x", Key: lockKey, Client: r, Resumes: timestamp}
 	l.do(func(out *paxos.Output) { l.watches.AddWaiter(l.clockNow(), r.waiter, seen, out) })
 	if r.maxWait > 0 {
 		r.after(r.maxWait, r.repeat)
 	}
 }
 
-// repeat replaces the waiter with one that resumes its ticket, as a repeated HTTP request does.
+// repeat replaces the waiter with one that resumes its timestamp, as a repeated HTTP request does.
 func (r *lockRequest) repeat() {
 	switch {
 	case r.holds:
 	case r.put != nil || r.hasTurn:
 		r.after(1, r.repeat)
 	default:
-		ticket := r.waiter.Ticket()
+		timestamp := r.waiter.Timestamp()
 		r.leaveQueue(paxos.Rev{})
-		r.join(paxos.Rev{}, ticket)
+		r.join(paxos.Rev{}, timestamp)
 	}
 }
 

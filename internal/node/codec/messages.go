@@ -256,7 +256,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 		c.key(&m.Prefix)
 		c.key(&m.Key)
 		c.uvarint(&m.Serial)
-		c.uvarint(&m.Ticket)
+		c.uvarint(&m.Timestamp)
 		c.uvarint(&m.Used)
 		c.ballot(&m.Seen)
 		c.bool(&m.Putting)
@@ -265,7 +265,7 @@ func (c *coder) extension(b paxos.Body) paxos.Body {
 	case paxos.Proceed:
 		c.head(105)
 		c.key(&m.Key)
-		c.uvarint(&m.Ticket)
+		c.uvarint(&m.Timestamp)
 		c.uvarint(&m.Number)
 		c.bool(&m.Contended)
 		c.ballot(&m.After)

@@ -32,10 +32,10 @@ func (d *Driver) AddWaiter(w *Waiter, seen paxos.Rev) {
 	d.step(func(_ *machine.Node, out *paxos.Output) { d.observer.AddWaiter(now(), &w.queued, seen, out) })
 }
 
-// TicketOf returns the place of a waiter in its queue, or 0 if the driver has stopped.
-func (d *Driver) TicketOf(w *Waiter) (ticket uint64) {
-	d.stepAndWait(func(*machine.Node, *paxos.Output) { ticket = w.queued.Ticket() })
-	return ticket
+// TimestampOf returns the place of a waiter in its queue, or 0 if the driver has stopped.
+func (d *Driver) TimestampOf(w *Waiter) (timestamp uint64) {
+	d.stepAndWait(func(*machine.Node, *paxos.Output) { timestamp = w.queued.Timestamp() })
+	return timestamp
 }
 
 // Requeue ends the turn of a waiter whose put has found the entry seen.

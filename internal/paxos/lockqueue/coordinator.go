@@ -9,10 +9,10 @@ import (
 
 // coordinatorSide has the queues that this node coordinates.
 //
-// The coordinator gives one turn at a time, to the node with the lowest ticket. The turn ends with
-// the node's report of the entry that its put has created or found. The next turn starts with the
-// erasure of that entry. A member gets it in advance, because it votes on the erasure and needs no
-// further message. A spare gets it when the coordinator has voted. All this state is soft: the
+// The coordinator gives one turn at a time, to the node with the lowest timestamp. The turn ends
+// with the node's report of the entry that its put has created or found. The next turn starts with
+// the erasure of that entry. A member gets it in advance, because it votes on the erasure and needs
+// no further message. A spare gets it when the coordinator has voted. All this state is soft: the
 // nodes repeat their reports.
 type coordinatorSide struct {
 	*site
@@ -52,8 +52,8 @@ type queue struct {
 
 // queuedNode is the last report of a node with waiters.
 type queuedNode struct {
-	id             paxos.NodeID
-	serial, ticket uint64
+	id                paxos.NodeID
+	serial, timestamp uint64
 	// reported is when the report arrived, in milliseconds.
 	reported int64
 	// late marks a node that has not ended its last turn. It gets no other until its next report.
@@ -62,13 +62,13 @@ type queuedNode struct {
 
 // onWaiting records the report of a node, and gives the next turn if the key may be free.
 func (c *coordinatorSide) onWaiting(now int64, from paxos.NodeID, m paxos.Waiting, out *paxos.Output) {
-	c.lastTicket = max(c.lastTicket, m.Ticket)
+	c.lastTimestamp = max(c.lastTimestamp, m.Timestamp)
 	if m.Repeated {
 		c.send(from, paxos.Contended{Key: m.Key}, out)
 	}
 	q := c.queues[m.Key]
 	switch {
-	case q == nil && m.Ticket == 0:
+	case q == nil && m.Timestamp == 0:
 		return
 	case q == nil:
 		if c.queues == nil {
@@ -86,7 +86,7 @@ func (c *coordinatorSide) onWaiting(now int64, from paxos.NodeID, m paxos.Waitin
 	}
 	c.revokeOvertakingTurn(q, out)
 	if m.Repeated && q.blocker != nil && q.turnOf == from.Name { // its turn in advance may have been lost
-		c.send(from, q.proceed(m.Ticket), out)
+		c.send(from, q.proceed(m.Timestamp), out)
 	}
 	if len(q.nodes) > 0 && q.turn == 0 && !m.Seen.IsZero() && (q.blocker == nil || q.blocker.Rev.Less(m.Seen)) {
 		c.waitFor(now, q, m.Seen, out)
@@ -97,7 +97,7 @@ func (c *coordinatorSide) onWaiting(now int64, from paxos.NodeID, m paxos.Waitin
 // revokeOvertakingTurn revokes a turn that was given in advance, if an older waiter has been
 // reported since.
 func (c *coordinatorSide) revokeOvertakingTurn(q *queue, out *paxos.Output) {
-	if i, next := q.indexOf(q.turnOf), q.oldest(); q.blocker != nil && i >= 0 && next != nil && next.ticket < q.nodes[i].ticket {
+	if i, next := q.indexOf(q.turnOf), q.oldest(); q.blocker != nil && i >= 0 && next != nil && next.timestamp < q.nodes[i].timestamp {
 		c.send(q.nodes[i].id, paxos.Proceed{Key: q.key, Number: q.turn}, out)
 		q.turn, q.turnOf = 0, ""
 	}
@@ -105,14 +105,14 @@ func (c *coordinatorSide) revokeOvertakingTurn(q *queue, out *paxos.Output) {
 
 // record stores the report of a node, unless a later one has overtaken it.
 func (q *queue) record(from paxos.NodeID, m paxos.Waiting, now int64) {
-	n := queuedNode{id: from, serial: m.Serial, ticket: m.Ticket, reported: now, late: m.Putting}
+	n := queuedNode{id: from, serial: m.Serial, timestamp: m.Timestamp, reported: now, late: m.Putting}
 	switch i := q.indexOf(from.Name); {
 	case i >= 0 && q.nodes[i].id == from && m.Serial <= q.nodes[i].serial:
-	case i >= 0 && m.Ticket == 0:
+	case i >= 0 && m.Timestamp == 0:
 		q.nodes = slices.Delete(q.nodes, i, i+1)
 	case i >= 0:
 		q.nodes[i] = n
-	case m.Ticket != 0:
+	case m.Timestamp != 0:
 		q.nodes = append(q.nodes, n)
 	}
 }
@@ -127,7 +127,7 @@ func (q *queue) isTurnRunning() bool { return q.turn != 0 && q.blocker == nil }
 // oldest returns the node whose waiter is next, or nil.
 func (q *queue) oldest() (first *queuedNode) {
 	for i := range q.nodes {
-		if n := &q.nodes[i]; !n.late && (first == nil || n.ticket < first.ticket) {
+		if n := &q.nodes[i]; !n.late && (first == nil || n.timestamp < first.timestamp) {
 			first = n
 		}
 	}
@@ -194,8 +194,8 @@ func (c *coordinatorSide) advanceQueue(now int64, q *queue, out *paxos.Output) {
 	if q.blocker != nil && (q.blocker.Rev == q.freed || !slices.Contains(c.node.Member.Up(), next.id)) {
 		return
 	}
-	q.turn, q.turnOf, q.turnEnd = c.drawTicket(), next.id.Name, now+c.turnTimeout()
-	m := q.proceed(next.ticket)
+	q.turn, q.turnOf, q.turnEnd = c.nextTimestamp(), next.id.Name, now+c.turnTimeout()
+	m := q.proceed(next.timestamp)
 	q.notified = ""
 	if m.Contended {
 		q.notified = next.id.Name
@@ -203,9 +203,9 @@ func (c *coordinatorSide) advanceQueue(now int64, q *queue, out *paxos.Output) {
 	c.send(next.id, m, out)
 }
 
-// proceed returns the message that gives the current turn to the waiter with a ticket.
-func (q *queue) proceed(ticket uint64) paxos.Proceed {
-	m := paxos.Proceed{Key: q.key, Ticket: ticket, Number: q.turn, Contended: len(q.nodes) > 1 || !q.freed.IsZero()}
+// proceed returns the message that gives the current turn to the waiter with a timestamp.
+func (q *queue) proceed(timestamp uint64) paxos.Proceed {
+	m := paxos.Proceed{Key: q.key, Timestamp: timestamp, Number: q.turn, Contended: len(q.nodes) > 1 || !q.freed.IsZero()}
 	if q.blocker != nil {
 		m.After, m.Contended = q.blocker.Rev, true
 	}

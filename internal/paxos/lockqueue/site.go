@@ -15,19 +15,20 @@ type site struct {
 	tracker *confirm.Tracker
 	// validity is half of the silence timeout, in milliseconds.
 	validity int64
-	// lastTicket is the node's hybrid logical clock, in microseconds.
-	lastTicket uint64
+	// lastTimestamp is the node's hybrid logical clock, in microseconds.
+	lastTimestamp uint64
 }
 
 // turnTimeout is how long a coordinator waits for the end of a turn, and a node for the reply of a
 // coordinator, in milliseconds. It is a tenth of the silence timeout.
 func (s *site) turnTimeout() int64 { return s.validity / 5 }
 
-// drawTicket returns a number above all tickets and ballot counters that this node has seen. Those
-// counters carry the fastest clock to all nodes, so a node with a slow clock gains no advantage.
-func (s *site) drawTicket() uint64 {
-	s.lastTicket = max(s.lastTicket+1, s.node.Counter(), uint64(max(s.node.Now(), 0))*paxos.Micro)
-	return s.lastTicket
+// nextTimestamp returns a number above all timestamps and ballot counters that this node has seen.
+// Those counters carry the fastest clock to all nodes, so a node with a slow clock gains no
+// advantage.
+func (s *site) nextTimestamp() uint64 {
+	s.lastTimestamp = max(s.lastTimestamp+1, s.node.Counter(), uint64(max(s.node.Now(), 0))*paxos.Micro)
+	return s.lastTimestamp
 }
 
 // send sends a message to a node that is known to have a lock queue. For any other node it is lost.

@@ -16,25 +16,25 @@ type Waiter struct {
 	// Client receives paxos.TurnStarted when the waiter should put the key. It reports the result
 	// with Locks.Requeue or Locks.RemoveWaiter.
 	Client paxos.Client
-	// Resumes, unless it is 0, is the Ticket of an earlier waiter of the same client, on any node.
-	// This waiter takes its place.
+	// Resumes, unless it is 0, is the Timestamp of an earlier waiter of the same client, on any
+	// node. This waiter takes its place.
 	Resumes uint64
 
-	// ticket is 0 unless the waiter is queued.
-	ticket     uint64
+	// timestamp is 0 unless the waiter is queued.
+	timestamp  uint64
 	prev, next *Waiter
 }
 
-// Ticket returns the waiter's place in the queue, or 0 unless it is queued.
-func (x *Waiter) Ticket() uint64 { return x.ticket }
+// Timestamp returns the waiter's place in the queue, or 0 unless it is queued.
+func (x *Waiter) Timestamp() uint64 { return x.timestamp }
 
 // notifyOfTurn lets the waiter put.
 func (x *Waiter) notifyOfTurn(out *paxos.Output) {
 	out.Notices = append(out.Notices, paxos.Notice{Kind: paxos.TurnStarted, Client: x.Client})
 }
 
-// waiterSide has the waiters of a node. It keeps those for a key in the order of their tickets, and
-// reports only the oldest to the key's coordinator.
+// waiterSide has the waiters of a node. It keeps those for a key in the order of their timestamps,
+// and reports only the oldest to the key's coordinator.
 //
 // The first waiter for a key that is not known to be contended puts directly, so a free key costs
 // no further message. It is reported only if its put finds an entry, is rejected by a member, or is
@@ -87,8 +87,8 @@ type waiterList struct {
 // add puts a waiter into the queue of its key. seen is the entry that its put has found, or zero if
 // it has not put yet. contended reports whether the key is known to have waiters.
 func (w *waiterSide) add(now int64, x *Waiter, seen paxos.Rev, contended bool, out *paxos.Output) {
-	w.lastTicket = max(w.lastTicket, x.Resumes)
-	x.ticket = cmp.Or(x.Resumes, w.drawTicket())
+	w.lastTimestamp = max(w.lastTimestamp, x.Resumes)
+	x.timestamp = cmp.Or(x.Resumes, w.nextTimestamp())
 	w.queued++
 	if l := w.lists[x.Key]; l != nil {
 		l.insert(x)
@@ -123,7 +123,7 @@ func (w *waiterSide) onNack(now int64, key paxos.Key, out *paxos.Output) {
 func (w *waiterSide) requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Output) {
 	if l := w.lists[x.Key]; l != nil && l.first == x {
 		l.endTurn()
-		if x.next != nil && x.next.ticket < x.ticket { // an older waiter has resumed during the put
+		if x.next != nil && x.next.timestamp < x.timestamp { // an older waiter has resumed during the put
 			l.remove(x)
 			l.insert(x)
 		}
@@ -134,13 +134,13 @@ func (w *waiterSide) requeue(now int64, x *Waiter, seen paxos.Rev, out *paxos.Ou
 // remove removes a waiter, and ends its turn if it has one. acquired is the entry that its put has
 // created, or zero if it gives up.
 func (w *waiterSide) remove(now int64, x *Waiter, acquired paxos.Rev, out *paxos.Output) {
-	if x.ticket == 0 {
+	if x.timestamp == 0 {
 		return
 	}
 	l := w.lists[x.Key]
 	wasFirst := l.first == x
 	l.remove(x)
-	x.ticket = 0
+	x.timestamp = 0
 	w.queued--
 	if l.first == nil {
 		delete(w.lists, x.Key)
@@ -152,12 +152,12 @@ func (w *waiterSide) remove(now int64, x *Waiter, acquired paxos.Rev, out *paxos
 	}
 }
 
-// insert adds a waiter to a list that is not empty, by its ticket. A waiter that is putting stays
-// the first.
+// insert adds a waiter to a list that is not empty, by its timestamp. A waiter that is putting
+// stays the first.
 func (l *waiterList) insert(x *Waiter) {
 	isPutting := l.direct || l.turn != 0
 	x.prev = l.last
-	for x.prev != nil && x.ticket < x.prev.ticket && !(isPutting && x.prev == l.first) {
+	for x.prev != nil && x.timestamp < x.prev.timestamp && !(isPutting && x.prev == l.first) {
 		x.prev, x.next = x.prev.prev, x.prev
 	}
 	if x.prev == nil {
@@ -232,7 +232,7 @@ func (w *waiterSide) sendReport(l *waiterList, m paxos.Waiting, out *paxos.Outpu
 	l.coordinator = to
 	m.Prefix, m.Key, m.Serial, m.Used, m.Putting = l.prefix, l.key, w.lastReport, l.used, l.turn != 0
 	if l.first != nil {
-		m.Ticket = l.first.ticket
+		m.Timestamp = l.first.timestamp
 	}
 	w.send(to, m, out)
 }
@@ -246,18 +246,18 @@ func (w *waiterSide) withdraw(from paxos.NodeID, key paxos.Key, used uint64, out
 // onProceed accepts a turn of the first waiter, or declines one that is meant for another.
 func (w *waiterSide) onProceed(now int64, from paxos.NodeID, m paxos.Proceed, out *paxos.Output) {
 	delete(w.unresponsive, from.Name)
-	w.lastTicket = max(w.lastTicket, m.Number)
+	w.lastTimestamp = max(w.lastTimestamp, m.Number)
 	l := w.lists[m.Key]
 	switch {
 	case l == nil || l.coordinator.Name != from.Name:
 		w.withdraw(from, m.Key, m.Number, out)
-	case m.Ticket == 0:
+	case m.Timestamp == 0:
 		l.used = m.Number
 		if l.pending == m.Number {
 			w.takePending(now, l)
 		}
 	case m.Number == l.used, m.Number == l.turn, m.Number == l.pending: // a duplicate, or revoked
-	case m.Ticket != l.first.ticket:
+	case m.Timestamp != l.first.timestamp:
 		l.used = m.Number
 		w.report(now, l, paxos.Rev{}, out)
 	default:

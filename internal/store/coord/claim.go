@@ -106,9 +106,9 @@ type claim struct {
 	// waitEnd, unless it is nil, fires when the claim stops queueing. Unlike a context, it cancels
 	// no put.
 	waitEnd <-chan time.Time
-	// ticket, unless it is 0, is the place at which the claim joins the queue. A claim with a
+	// timestamp, unless it is 0, is the place at which the claim joins the queue. A claim with a
 	// waitEnd sets it to its own place when it fails.
-	ticket uint64
+	timestamp uint64
 }
 
 const (
@@ -170,7 +170,7 @@ func (c *claim) obtain(ctx context.Context) (*paxos.Entry, error) {
 	e, err := c.putUntilOwn(ctx)
 	if err != nil {
 		if c.waitEnd != nil && c.waiter != nil {
-			c.ticket = c.bucket.Store().Driver.TicketOf(c.waiter)
+			c.timestamp = c.bucket.Store().Driver.TimestampOf(c.waiter)
 		}
 		c.leaveQueue(paxos.Rev{})
 		return nil, err

@@ -92,7 +92,7 @@ func (c *claim) waitInQueue(ctx context.Context, seen paxos.Rev) error {
 // join adds the claim to the queue of its key.
 func (c *claim) join(seen paxos.Rev) {
 	turns := make(chan struct{}, 1)
-	c.turns, c.waiter = turns, &driver.Waiter{Prefix: c.bucket.Prefix(), Key: c.key, Resumes: c.ticket, OnTurn: func() {
+	c.turns, c.waiter = turns, &driver.Waiter{Prefix: c.bucket.Prefix(), Key: c.key, Resumes: c.timestamp, OnTurn: func() {
 		select {
 		case turns <- struct{}{}:
 		default:

@@ -9,7 +9,7 @@ import (
 )
 
 // The wait of an HTTP request is limited, and its client may repeat it on any node. So a request
-// that leaves the queue without the lock stores its ticket in an internal key, the place record,
+// that leaves the queue without the lock stores its timestamp in an internal key, the place record,
 // and the session's next request resumes it. A lost record changes only the order of the waiters.
 
 const (
@@ -21,7 +21,7 @@ const (
 
 // place is the value of a place record.
 type place struct {
-	Ticket uint64 `etf:"ticket"`
+	Timestamp uint64 `etf:"ticket"` // the name in the records of released nodes
 	// Unlock is the counter of the session's unlock record at that time, or 0. A later unlock shows
 	// that the session has used the place.
 	Unlock uint64 `etf:"unlock"`
@@ -33,17 +33,17 @@ func (r *LockRequest) placeRecord() bucket.Query {
 }
 
 // keepPlace writes the place record.
-func (r *LockRequest) keepPlace(ctx context.Context, ticket uint64) {
+func (r *LockRequest) keepPlace(ctx context.Context, timestamp uint64) {
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()
 	q := r.placeRecord()
-	q.Value = place{Ticket: ticket, Unlock: r.unlocks.first.Counter}
+	q.Value = place{Timestamp: timestamp, Unlock: r.unlocks.first.Counter}
 	q.Expire(bucket.After(placeRetention))
 	_, _, _ = bucket.Set(ctx, r.lock.Bucket.Store().Own(), q, bucket.Condition{}) // see above
 }
 
-// awaitPlace returns the ticket that a read of the place record finds, or 0. The request must have
-// read its unlock record.
+// awaitPlace returns the timestamp that a read of the place record finds, or 0. The request must
+// have read its unlock record.
 func (r *LockRequest) awaitPlace(ctx context.Context, read *bucket.PendingRead) uint64 {
 	var kept place
 	record, err := read.Wait(ctx)
@@ -53,5 +53,5 @@ func (r *LockRequest) awaitPlace(ctx context.Context, read *bucket.PendingRead) 
 	if r.unlocks.first.Counter > kept.Unlock {
 		return 0
 	}
-	return kept.Ticket
+	return kept.Timestamp
 }

@@ -47,9 +47,9 @@ type LockRequest struct {
 	key     paxos.Key
 	session *Session
 	unlocks unlockCheck
-	// wait is how long the request may be queued, and ticket the place that it resumes, or 0.
-	wait   time.Duration
-	ticket uint64
+	// wait is how long the request may be queued, and timestamp the place that it resumes, or 0.
+	wait      time.Duration
+	timestamp uint64
 	// follows is the state of the lock before the last check. It is nil once a put has used it.
 	follows *paxos.Ballot
 }
@@ -70,7 +70,7 @@ func (l SessionLock) Request(ctx context.Context, arrived time.Time, wait time.D
 	}
 	r.session, err = r.check(ctx, r.localState())
 	if place != nil {
-		r.ticket = r.awaitPlace(ctx, place)
+		r.timestamp = r.awaitPlace(ctx, place)
 	}
 	return r, err
 }
@@ -122,7 +122,7 @@ func (r *LockRequest) Acquire(ctx context.Context, value any) (paxos.Rev, error)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	c := &claim{Claim: Claim{Key: r.lock.Key, Value: value, Queue: r.wait > 0, Resume: true},
-		kind: sessionLockKind{session: s}, bucket: s.bucket, key: r.key, ties: []paxos.Tie{s.resolvedTie()}, ticket: r.ticket}
+		kind: sessionLockKind{session: s}, bucket: s.bucket, key: r.key, ties: []paxos.Tie{s.resolvedTie()}, timestamp: r.timestamp}
 	c.OnLongWait = s.endWatcher(ctx, cancel)
 	c.send = func(ctx context.Context, q bucket.Query) (bucket.Answer, error) {
 		return r.put(ctx, q, c.checkAt != nil)
@@ -140,8 +140,8 @@ func (r *LockRequest) Acquire(ctx context.Context, value any) (paxos.Rev, error)
 		return paxos.Rev{}, s.errEnded()
 	case c.uncertain:
 		return paxos.Rev{}, status.Indeterminate(err)
-	case c.ticket != 0 && (errors.Is(err, status.ErrLocked) || errors.Is(err, stopstate.ErrStopping)):
-		r.keepPlace(ctx, c.ticket)
+	case c.timestamp != 0 && (errors.Is(err, status.ErrLocked) || errors.Is(err, stopstate.ErrStopping)):
+		r.keepPlace(ctx, c.timestamp)
 	}
 	return paxos.Rev{}, err
 }

@@ -34,17 +34,18 @@ func (a *attempt) enqueue(ctx context.Context) error {
 	return err
 }
 
-// takeWrittenKeys waits in the queues. A transaction keeps its ticket, so a later attempt, which
-// may have permits that other nodes wait for, goes before the transactions that arrived after it.
+// takeWrittenKeys waits in the queues. A transaction keeps its sequence number, so a later attempt,
+// which may have permits that other nodes wait for, goes before the transactions that arrived after
+// it.
 func (a *attempt) takeWrittenKeys(ctx context.Context) (hasWaited bool, err error) {
 	keys := a.writtenKeys()
 	if len(keys) == 0 {
 		return false, nil
 	}
-	if a.ticket == 0 {
-		a.ticket = a.node.tickets.Add(1)
+	if a.sequence == 0 {
+		a.sequence = a.node.lastSequence.Add(1)
 	}
-	a.place = &place{ticket: a.ticket, keys: keys}
+	a.place = &place{sequence: a.sequence, keys: keys}
 	if ready := a.node.queues.join(a.place); ready != nil {
 		return true, a.bucket.AwaitQueue(ctx, ready)
 	}

@@ -55,11 +55,11 @@ type Node struct {
 	ctx   context.Context
 	stats *status.TxnStats
 
-	queues  queues
-	tickets atomic.Uint64
-	waits   waits
-	records recordPool
-	sweeper sweeper
+	queues       queues
+	lastSequence atomic.Uint64
+	waits        waits
+	records      recordPool
+	sweeper      sweeper
 }
 
 // NewNode returns a Node that runs until ctx is done.

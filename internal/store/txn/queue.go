@@ -26,7 +26,7 @@ type queues struct {
 	byKey map[paxos.Key]*keyQueue
 }
 
-// A keyQueue has the place that has taken a key, and those that wait for it, by ticket.
+// A keyQueue has the place that has taken a key, and those that wait for it, by sequence number.
 type keyQueue struct {
 	holder  *place
 	waiting []*place
@@ -34,8 +34,8 @@ type keyQueue struct {
 
 // A place is the request of an attempt for some keys.
 type place struct {
-	// ticket is lower for a transaction that has arrived earlier.
-	ticket uint64
+	// sequence is lower for a transaction that has arrived earlier.
+	sequence uint64
 	// keys is sorted. The place has the first taken of them.
 	keys  []paxos.Key
 	taken int
@@ -97,8 +97,8 @@ func (qs *queues) take(key paxos.Key, p *place) {
 
 // position returns the index that p has, or would have, among the waiters.
 func (q *keyQueue) position(p *place) int {
-	byTicket := func(x, y *place) int { return cmp.Compare(x.ticket, y.ticket) }
-	i, _ := slices.BinarySearchFunc(q.waiting, p, byTicket)
+	bySequence := func(x, y *place) int { return cmp.Compare(x.sequence, y.sequence) }
+	i, _ := slices.BinarySearchFunc(q.waiting, p, bySequence)
 	return i
 }
 
@@ -142,14 +142,15 @@ func (qs *queues) passOn(freed []paxos.Key) {
 	}
 }
 
-// withOldestWaiter returns the queue with the lowest ticket among the keys that are free, or nil.
+// withOldestWaiter returns the queue with the lowest sequence number among the keys that are free,
+// or nil.
 func (qs *queues) withOldestWaiter(keys []paxos.Key) (oldest *keyQueue) {
 	for _, key := range keys {
 		q := qs.byKey[key]
 		if q.holder != nil || len(q.waiting) == 0 {
 			continue
 		}
-		if oldest == nil || q.waiting[0].ticket < oldest.waiting[0].ticket {
+		if oldest == nil || q.waiting[0].sequence < oldest.waiting[0].sequence {
 			oldest = q
 		}
 	}

@@ -46,8 +46,9 @@ type transaction struct {
 	expiries int
 	// planTime is how long the last call of plan took.
 	planTime time.Duration
-	// ticket orders the transactions in the queues of this node. It is 0 until this one joins one.
-	ticket uint64
+	// sequence orders the transactions in the queues of this node. It is 0 until this one joins
+	// one.
+	sequence uint64
 	// rank orders the transactions that take read locks. It is empty until this one does.
 	rank paxos.Value
 	// conflicts has the keys that have had a conflict. Later attempts take their permits.
