@@ -12,8 +12,8 @@ import "slices"
 // restarts, because it may then run another version.
 type Capability string
 
-// The capabilities. To add one, declare it here and append it to supported. If it has messages, add
-// them to Requires.
+// The capabilities. To add one, declare it here and append it to supported. If it has messages,
+// name it in their rows in messagetable.go. If it adds a part to a message, see neededByFields.
 const (
 	// CapExchange is the exchange of capabilities itself.
 	CapExchange Capability = "capabilities"
@@ -132,57 +132,38 @@ type MemberCapabilities struct {
 // relayed only to a node that is known to have the capability. Otherwise it is lost, as any message
 // may be.
 func Requires(b Body) Capability {
+	if c := neededByFields(b).newest(); c != "" {
+		return c
+	}
+	return b.spec().Capability
+}
+
+// neededByFields returns the extensions that the fields of a message use. The capability of each
+// implies that of the message's type.
+func neededByFields(b Body) (n needs) {
 	switch m := b.(type) {
 	case Prepare:
-		needs := needsOf(m.Entry)
-		needs.stubs, needs.provisional = m.AllowsStub, m.Provisional
-		return needs.newest()
+		n = needsOf(m.Entry)
+		n.stubs, n.provisional = m.AllowsStub, m.Provisional
 	case Accept:
-		return needsOf(m.Entry).newest()
+		n = needsOf(m.Entry)
 	case Query:
-		return needs{stubs: m.AllowsStub}.newest()
+		n.stubs = m.AllowsStub
 	case Promise:
-		needs := m.Vote.needs()
-		needs.provisional = needs.provisional || m.Voted
-		return needs.newest()
+		n = m.Vote.needs()
+		n.provisional = n.provisional || m.Voted
 	case Answer:
-		return m.Vote.needs().newest()
-	case Commit:
-		return CapProvisional
+		n = m.Vote.needs()
 	case MergeState:
-		return m.needs().newest()
-	case Progress, Marks:
-		return CapMarks
-	case Confirm, Confirmed:
-		return CapConfirm
-	case Waiting, Proceed, Contended:
-		return CapLocks
-	case Leave, LeaveReply:
-		return CapLeave
-	case PrefixRequest, RangeRequest, Range:
-		return CapPrefix
-	case Survey, Surveyed:
-		if AllowsStubs(b) || HasStubs(b) {
-			return CapStubs
-		}
-		return CapSurvey
-	case CountRequest, Counted:
-		return CapCount
-	case Holdings, SummaryRequest, Summary, DifferenceRequest, Difference, Fetch:
-		return CapRepair
+		n = m.needs()
+	case Survey:
+		n.stubs = m.AllowsStubs
+	case Surveyed:
+		n.stubs = HasStubs(b)
 	case Fetched:
-		if slices.ContainsFunc(m.Held, func(h Held) bool { return h.Entry.IsLost() }) {
-			return CapDamage
-		}
-		return CapRepair
-	case ValueRequest, ValueReply, IntactRequest, Intact:
-		return CapDamage
-	case Space:
-		return CapSpace
-	case VacancyRequest, Dispensable, Forecast:
-		return CapVacate
+		n.lost = slices.ContainsFunc(m.Held, func(h Held) bool { return h.Entry.IsLost() })
 	}
-	return ""
+	return n
 }
 
 // needs has the extensions that a message about keys uses.

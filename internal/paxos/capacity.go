@@ -91,6 +91,3 @@ type Forecast struct {
 	// vacate the seat of a failed member that they wait for.
 	AwaitsCollection bool
 }
-
-func (Space) body()    {}
-func (Forecast) body() {}

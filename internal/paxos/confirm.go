@@ -52,8 +52,3 @@ type (
 		Next *Config
 	}
 )
-
-func (Heartbeat) body()      {}
-func (HeartbeatReply) body() {}
-func (Confirm) body()        {}
-func (Confirmed) body()      {}

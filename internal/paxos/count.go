@@ -52,9 +52,6 @@ type (
 	}
 )
 
-func (CountRequest) body() {}
-func (Counted) body()      {}
-
 // PartSummary summarizes the votes of one member in one part.
 type PartSummary struct {
 	Part int

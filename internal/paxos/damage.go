@@ -26,11 +26,6 @@ type (
 	Intact struct{}
 )
 
-func (ValueRequest) body()  {}
-func (ValueReply) body()    {}
-func (IntactRequest) body() {}
-func (Intact) body()        {}
-
 // IsLost reports whether e, which may be nil, is a stub whose value could not be obtained. Unlike
 // other stubs, it may be proposed, copied and written.
 func (e *Entry) IsLost() bool { return e != nil && e.Lost }

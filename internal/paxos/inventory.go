@@ -46,9 +46,6 @@ type (
 	}
 )
 
-func (InventoryRequest) body() {}
-func (Inventory) body()        {}
-
 // Cursor is a reader's position in the inventory of one member.
 type Cursor struct {
 	// Log identifies a change log of the member, and Seq is the first change in it that the reader

@@ -20,9 +20,6 @@ type (
 	}
 )
 
-func (Leave) body()      {}
-func (LeaveReply) body() {}
-
 // Departure is the progress of a node's clean stop.
 type Departure uint8
 

@@ -11,8 +11,8 @@ type Envelope struct {
 	Direct bool
 }
 
-// Body is a protocol message.
-type Body interface{ body() }
+// Body is a protocol message: a type that has a row in messagetable.go.
+type Body interface{ spec() Spec }
 
 // Vote reports the entry that an acceptor accepted last for a key, and the ballot at which it did.
 // The zero Vote means that it has accepted nothing.
@@ -273,32 +273,6 @@ type KeyRecord struct {
 	Provisional *ProvisionalVote
 }
 
-func (Prepare) body()        {}
-func (Accept) body()         {}
-func (Query) body()          {}
-func (Inspect) body()        {}
-func (Collect) body()        {}
-func (Chosen) body()         {}
-func (Promise) body()        {}
-func (Accepted) body()       {}
-func (Nack) body()           {}
-func (Answer) body()         {}
-func (Inspected) body()      {}
-func (PermitRequest) body()  {}
-func (PermitGrant) body()    {}
-func (PermitDone) body()     {}
-func (Hello) body()          {}
-func (Links) body()          {}
-func (ConfigPrepare) body()  {}
-func (ConfigPromise) body()  {}
-func (ConfigNack) body()     {}
-func (ConfigAccept) body()   {}
-func (ConfigAccepted) body() {}
-func (ConfigChosen) body()   {}
-func (ConfigRequest) body()  {}
-func (MergeRequest) body()   {}
-func (MergeState) body()     {}
-
 // KeyOf reports whether a message is about keys or their ties, and returns its key or key prefix,
 // if it has one.
 func KeyOf(b Body) (Key, bool) {
@@ -319,8 +293,6 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Key, true
 	case ValueRequest:
 		return b.Ref.Key, true
-	case Heartbeat:
-		return "", true
 	case InventoryRequest:
 		return b.Prefix, true
 	case Inventory:
@@ -331,16 +303,6 @@ func KeyOf(b Body) (Key, bool) {
 		return b.Prefix, true
 	case CountRequest:
 		return b.Prefix, true
-	case Range, Survey, Counted:
-		return "", true
-	}
-	return ForProposer(b)
-}
-
-// ForProposer reports whether a message is addressed to a proposer, and returns its key, if it has
-// one.
-func ForProposer(b Body) (Key, bool) {
-	switch b := b.(type) {
 	case Promise:
 		return b.Key, true
 	case Accepted:
@@ -351,14 +313,14 @@ func ForProposer(b Body) (Key, bool) {
 		return b.Key, true
 	case Inspected:
 		return b.Key, true
-	case HeartbeatReply, Surveyed:
-		return "", true
 	case PermitRequest:
 		return b.Key, true
 	case PermitGrant:
 		return b.Key, true
 	case PermitDone:
 		return b.Key, true
+	case Heartbeat, HeartbeatReply, Survey, Surveyed, Range, Counted:
+		return "", true
 	}
 	return "", false
 }

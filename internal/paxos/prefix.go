@@ -33,10 +33,6 @@ type (
 	}
 )
 
-func (PrefixRequest) body() {}
-func (RangeRequest) body()  {}
-func (Range) body()         {}
-
 // MergeRanges returns the keys in the indexed replies of a quorum, in the order of the bucket with
 // this prefix. It ends with the shortest reply that has More, because that member may store the
 // only record of a later key. more reports whether there is such a reply.

@@ -54,6 +54,3 @@ type (
 		Reply bool
 	}
 )
-
-func (Progress) body() {}
-func (Marks) body()    {}

@@ -45,8 +45,6 @@ type Commit struct {
 	Rev    Rev
 }
 
-func (Commit) body() {}
-
 // Chosen returns the notification that m includes.
 func (m Commit) Chosen() Chosen { return Chosen{Key: m.Key, Ballot: m.Ballot} }
 

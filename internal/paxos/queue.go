@@ -41,7 +41,3 @@ type (
 	// them.
 	Contended struct{ Key Key }
 )
-
-func (Waiting) body()   {}
-func (Proceed) body()   {}
-func (Contended) body() {}

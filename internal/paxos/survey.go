@@ -22,9 +22,6 @@ type (
 	}
 )
 
-func (Survey) body()   {}
-func (Surveyed) body() {}
-
 // MaxSurveyBytes bounds the weight of the entries in a Surveyed.
 const MaxSurveyBytes = 1 << 20
 

@@ -127,11 +127,3 @@ type Listed struct {
 	Proof       int
 	Provisional *ProvisionalVote
 }
-
-func (Holdings) body()          {}
-func (SummaryRequest) body()    {}
-func (Summary) body()           {}
-func (DifferenceRequest) body() {}
-func (Difference) body()        {}
-func (Fetch) body()             {}
-func (Fetched) body()           {}

@@ -49,6 +49,3 @@ type (
 		Members []NodeID
 	}
 )
-
-func (VacancyRequest) body() {}
-func (Dispensable) body()    {}

@@ -2,6 +2,7 @@
 //
 //   - expect: waits for a condition or a channel value
 //   - machinetest: a deterministic in-memory cluster of state machines
+//   - messagetypes: the types of all messages of the protocol
 //   - apptest: ergo nodes in the test's process, with or without the store, and clusters of them
 //   - storetest: clusters of nodes from paxoskv.Start, and helpers for those of paxoskvtest
 //   - cluster, agent: store nodes as OS processes

@@ -340,7 +340,7 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 		}
 	}
 	if n.Backlog() >= machine.MaxBacklog && !n.Stalled() { // a stalled node selects what it drops
-		if _, isReply := paxos.ForProposer(env.Body); !isReply {
+		if !passesFullBacklog(env.Body) {
 			d.Stats.Dropped.Add(1)
 			return
 		}
@@ -356,6 +356,13 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 	if _, hello := env.Body.(paxos.Hello); hello {
 		d.syncCapabilities(n.View(), env.From.Name)
 	}
+}
+
+// passesFullBacklog reports whether a node whose backlog of writes is full still handles a message.
+// The messages for the proposer and the replies to heartbeats do not wait for the disk.
+func passesFullBacklog(b paxos.Body) bool {
+	_, isHeartbeatReply := b.(paxos.HeartbeatReply)
+	return isHeartbeatReply || paxos.SpecOf(b).Receiver.Includes(paxos.Proposer)
 }
 
 // never is a time that is never reached.

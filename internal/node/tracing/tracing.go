@@ -189,10 +189,10 @@ func (x *Tracer) Sent(env paxos.Envelope) {
 // Received records a message from another node as the reply to the last request to that node for
 // the same key.
 func (x *Tracer) Received(env *paxos.Envelope) {
-	key, isReply := paxos.ForProposer(env.Body)
-	if !isReply {
+	if !paxos.SpecOf(env.Body).Receiver.Includes(paxos.Proposer) {
 		return
 	}
+	key, _ := paxos.KeyOf(env.Body)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	write := x.oldestWrite(key)

@@ -5,15 +5,24 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// handle dispatches a message to the observer, the proposer or the replica.
+// handle dispatches a message to its receivers in the table of messages. It ignores a reply that
+// only the driver receives.
 func (n *Node) handle(env *paxos.Envelope, out *paxos.Output) {
-	switch env.Body.(type) {
-	case paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit:
+	spec := paxos.SpecOf(env.Body)
+	if spec.Receiver.Includes(paxos.Observer) {
+		n.handleForObserver(env, spec.IsResponse(), out)
+	}
+	switch {
+	case spec.IsAboutOneKey():
 		n.handleKeyRequest(env, out)
-	case paxos.Accepted, paxos.Answer:
-		n.stepProposer(env, out)
-	default:
-		n.handleInfrequent(env, out)
+	case spec.Receiver.Includes(paxos.Proposer):
+		n.handleForProposer(env, out)
+	case spec.Receiver.Includes(paxos.Acceptor):
+		n.handleForAcceptor(env, out)
+	case spec.Receiver.Includes(paxos.Member):
+		n.handleForMember(env, out)
+	case spec.Receiver.Includes(paxos.Repairer):
+		n.handleForRepairer(env, out)
 	}
 }
 
@@ -27,20 +36,28 @@ func (n *Node) handleKeyRequest(env *paxos.Envelope, out *paxos.Output) {
 	n.notifyCandidates(key, out)
 }
 
-func (n *Node) stepProposer(env *paxos.Envelope, out *paxos.Output) {
+// handleForAcceptor passes a request without a single key to the replica. The voters cannot change.
+func (n *Node) handleForAcceptor(env *paxos.Envelope, out *paxos.Output) {
+	if n.stall.active && !n.admitsStalled(env, out) {
+		return
+	}
+	n.runReplica(out, func(w *paxos.Output) { n.stepReplica(env, w) })
+}
+
+// handleForProposer passes a message to the proposer. The local acceptor first adopts the collected
+// ballot that a promise reports.
+func (n *Node) handleForProposer(env *paxos.Envelope, out *paxos.Output) {
+	if m, isPromise := env.Body.(paxos.Promise); isPromise && !m.Collected.IsZero() {
+		if env.Epoch == n.Member.Config().Epoch && n.Member.Voting() {
+			n.runReplica(out, func(w *paxos.Output) { n.Acceptor.AdoptCollected(m, w) })
+		}
+	}
 	n.runVolatile(out, func(w *paxos.Output) { n.proposer.Step(*env, w) })
 }
 
-// handleInfrequent is handle for the messages that an uncontended operation does not need.
-func (n *Node) handleInfrequent(env *paxos.Envelope, out *paxos.Output) {
-	if n.routeToObserver(env, out) {
-		return
-	}
+// handleForMember passes a message to the member, whose step may change the voters.
+func (n *Node) handleForMember(env *paxos.Envelope, out *paxos.Output) {
 	switch m := env.Body.(type) {
-	case paxos.Promise:
-		if !m.Collected.IsZero() && env.Epoch == n.Member.Config().Epoch && n.Member.Voting() {
-			n.runReplica(out, func(w *paxos.Output) { n.Acceptor.AdoptCollected(m, w) })
-		}
 	case paxos.Progress: // sent for every batch of every member, so it must not wait for writes
 		n.Member.OnProgress(env, m)
 		return
@@ -50,28 +67,18 @@ func (n *Node) handleInfrequent(env *paxos.Envelope, out *paxos.Output) {
 	case paxos.Forecast:
 		n.onSpace(env.From, m)
 		return
-	case paxos.ValueRequest:
-		n.serveValue(env, m, out)
-		return
-	case paxos.ValueReply:
-		n.onValueReply(env.From.Name, m, out)
-		return
-	}
-	if _, ok := paxos.ForProposer(env.Body); ok {
-		n.stepProposer(env, out)
-		return
-	}
-	if _, forAcceptor := paxos.KeyOf(env.Body); forAcceptor && n.stall.active && !n.admitsStalled(env, out) {
-		return
-	}
-	step := func(w *paxos.Output) { n.stepReplica(env, w) }
-	switch env.Body.(type) {
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
-		paxos.Heartbeat: // no single key; the voters cannot change
-		n.runReplica(out, step)
-		return
 	case paxos.Hello, paxos.Holdings:
 		n.idle = false
 	}
-	n.runMember(out, step)
+	n.runMember(out, func(w *paxos.Output) { n.stepReplica(env, w) })
+}
+
+// handleForRepairer serves a request for a value, or passes the reply to the fetch that awaits it.
+func (n *Node) handleForRepairer(env *paxos.Envelope, out *paxos.Output) {
+	switch m := env.Body.(type) {
+	case paxos.ValueRequest:
+		n.serveValue(env, m, out)
+	case paxos.ValueReply:
+		n.onValueReply(env.From.Name, m, out)
+	}
 }

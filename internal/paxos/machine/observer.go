@@ -56,30 +56,17 @@ func ForCaller(b paxos.Body) bool {
 		return m.ForCaller
 	case paxos.Answer:
 		return m.ForCaller
-	case paxos.Range, paxos.Counted:
-		return true
 	}
-	return false
+	return paxos.SpecOf(b).Receiver == paxos.Driver
 }
 
-// routeToObserver passes a message of one of its types to the observer, unless it is a reply to an
-// earlier incarnation. It reports whether the message is for the observer alone.
-func (n *Node) routeToObserver(env *paxos.Envelope, out *paxos.Output) bool {
-	forMember, consumed := false, true
-	switch env.Body.(type) {
-	case paxos.Inventory, paxos.Confirmed, paxos.HeartbeatReply, paxos.Proceed, paxos.Contended:
-	case paxos.Confirm, paxos.Waiting:
-		forMember = true
-	case paxos.Nack:
-		consumed = false
-	default:
-		return false
-	}
-	if n.observer != nil && (forMember || env.To == n.ProposerID()) {
+// handleForObserver passes a message to the observer, unless it is a response to an earlier
+// incarnation.
+func (n *Node) handleForObserver(env *paxos.Envelope, isResponse bool, out *paxos.Output) {
+	if n.observer != nil && (!isResponse || env.To == n.ProposerID()) {
 		e := *env // a copy, so that env does not escape to the heap for every message
 		n.runVolatile(out, func(w *paxos.Output) { n.observer.OnMessage(&e, w) })
 	}
-	return consumed
 }
 
 // notifyObserver calls f with the observer, if there is one.

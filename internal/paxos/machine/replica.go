@@ -26,7 +26,7 @@ func NewReplica(self paxos.NodeID, creation uint32, size int, seed uint64, t pax
 		linked: make(map[string]struct{})}
 }
 
-// Step handles a message for the member or the acceptor; see paxos.ForProposer for the others. now
+// Step handles a message whose receiver is the member or the acceptor, or a paxos.ValueRequest. now
 // is in milliseconds since 1970 UTC.
 func (r *Replica) Step(now int64, env paxos.Envelope, out *paxos.Output) { r.step(now, &env, out) }
 
@@ -52,25 +52,32 @@ func (r *Replica) step(now int64, env *paxos.Envelope, out *paxos.Output) {
 		if m.Admits(env, out) && env.Epoch != 0 && m.Confirms() {
 			r.Acceptor.Step(now, m.Config(), env.From, b, out)
 		}
-	case paxos.InventoryRequest, paxos.PrefixRequest, paxos.RangeRequest, paxos.Survey, paxos.CountRequest,
-		paxos.Prepare, paxos.Accept, paxos.Query, paxos.Inspect, paxos.Collect, paxos.Chosen, paxos.Commit:
-		if !m.Admits(env, out) || env.Epoch == 0 || !m.Voting() {
-			return // a member does not promise, vote or reply before it has merged
+	default:
+		if paxos.SpecOf(b).Receiver.Includes(paxos.Acceptor) {
+			r.stepAcceptor(now, env, out)
+		} else {
+			m.Step(now, *env, out)
 		}
-		switch request := b.(type) {
-		case paxos.InventoryRequest:
-			r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
-		case paxos.PrefixRequest:
-			r.Acceptor.AskPrefixes(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
-		case paxos.Collect:
-			if !m.KeepsTombstone(request.Key) {
-				r.Acceptor.Step(now, m.Config(), env.From, b, out)
-			}
-		default:
-			r.Acceptor.Step(now, m.Config(), env.From, b, out)
+	}
+}
+
+// stepAcceptor passes a request of this epoch to the acceptor, if the member may vote.
+func (r *Replica) stepAcceptor(now int64, env *paxos.Envelope, out *paxos.Output) {
+	m := r.Member
+	if !m.Admits(env, out) || env.Epoch == 0 || !m.Voting() {
+		return // a member does not promise, vote or reply before it has merged
+	}
+	switch request := env.Body.(type) {
+	case paxos.InventoryRequest:
+		r.Acceptor.Ask(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
+	case paxos.PrefixRequest:
+		r.Acceptor.AskPrefixes(m.Config(), env.From, m.ConnectedTo(env.From.Name), request, out)
+	case paxos.Collect:
+		if !m.KeepsTombstone(request.Key) {
+			r.Acceptor.Step(now, m.Config(), env.From, env.Body, out)
 		}
 	default:
-		m.Step(now, *env, out)
+		r.Acceptor.Step(now, m.Config(), env.From, env.Body, out)
 	}
 }
 

@@ -60,7 +60,7 @@ func (w *wan) rest(ms int64) {
 // returns whether the last request has ended before that.
 func (w *wan) step(questions *int) (ended bool) {
 	for e := range w.Pending {
-		_, answer := paxos.ForProposer(e.Body)
+		answer := paxos.SpecOf(e.Body).Receiver.Includes(paxos.Proposer)
 		if _, news := e.Body.(paxos.Chosen); !answer && !news {
 			*questions++
 		}

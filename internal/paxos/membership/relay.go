@@ -12,8 +12,13 @@ import (
 // connections, so there are no routing loops. One hop is enough: in a connected cluster of up to
 // five members, each is at most one relay away from a quorum.
 //
-// Messages that depend on a connection or describe connections are not relayed: see relayable. So
-// ties and membership depend only on direct connections.
+// Messages that depend on a connection or describe connections are not relayed: see
+// paxos.Spec.Relayable. So ties and membership depend only on direct connections.
+//
+// paxos.Envelope.Direct excludes further messages. A put that a lost connection can erase, a
+// Confirm and a Heartbeat are themselves the evidence that the connection works. The lock queue
+// needs the capability exchange, which is direct too. Suspicions also follow direct connections: a
+// node that a quorum has lost loses its tied keys, even though its messages still arrive.
 
 // Relays is an immutable routing table. Member.Relays returns the current one. A nil table routes
 // everything directly.
@@ -28,7 +33,7 @@ const maxRoutes = 1000
 
 // Next returns the name of the next hop of a message: its relay or its receiver.
 func (r *Relays) Next(e *paxos.Envelope) string {
-	if r != nil && !e.Direct && relayable(e.Body) {
+	if r != nil && !e.Direct && paxos.SpecOf(e.Body).Relayable {
 		if relay := r.of[e.To.Name]; relay != "" {
 			return relay
 		}
@@ -57,33 +62,6 @@ func (r *Relays) Has(name string) bool { return r.to(name) != "" }
 
 // Relays returns the current routing table, or nil if all routes are direct.
 func (m *Member) Relays() *Relays { return m.relays }
-
-// relayable reports whether a message of this type may be relayed.
-//
-// Rounds, queries, permits, Chosen and Collect name their ballot or round, their sender and their
-// receiver, and votes are counted by voter, whichever route they took. A chosen configuration is
-// valid from any source, and an inventory is only a hint. Hello and Links describe the connection
-// that carries them, and membership follows direct connections.
-//
-// paxos.Envelope.Direct excludes further messages. A put that a lost connection can erase, a
-// Confirm and a Heartbeat are themselves the evidence that the connection works. The lock queue
-// needs the capability exchange, which is direct too. Suspicions also follow direct connections: a
-// node that a quorum has lost loses its tied keys, even though its messages still arrive.
-func relayable(b paxos.Body) bool {
-	switch b.(type) {
-	case paxos.Hello, paxos.ConfigPrepare, paxos.ConfigPromise, paxos.ConfigNack, paxos.ConfigAccept, paxos.ConfigAccepted, paxos.MergeRequest, paxos.MergeState:
-		return false
-	case paxos.Links, paxos.Progress, paxos.Marks, paxos.Leave, paxos.LeaveReply, paxos.IntactRequest, paxos.Intact,
-		paxos.VacancyRequest, paxos.Dispensable:
-		return false
-	case paxos.PrefixRequest, paxos.RangeRequest, paxos.Range, paxos.Survey, paxos.Surveyed,
-		paxos.CountRequest, paxos.Counted: // a relay may lack their capability
-		return false
-	case paxos.Holdings, paxos.SummaryRequest, paxos.Summary, paxos.DifferenceRequest, paxos.Difference, paxos.Fetch, paxos.Fetched:
-		return false
-	}
-	return true
-}
 
 // broadcastLinks sends this member's links to all peers if they have changed.
 func (m *Member) broadcastLinks(out *paxos.Output) {
