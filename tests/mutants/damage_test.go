@@ -48,7 +48,7 @@ var lostEntries = []fault{
 		one("replication.go", "transfer.Merge, m.inherited", "transfer.Merge, false"),
 		search("rejoin-collect"), "VIOLATION"},
 	{"a full merge that keeps the records of deleted keys",
-		one("statemerge.go", "		m.inherited = false\n		m.acceptor.Wipe(out)\n", "		m.inherited = false\n"),
+		one("merge.go", "		m.inherited = false\n		m.acceptor.Wipe(out)\n", "		m.inherited = false\n"),
 		search("rejoin-full"), "VIOLATION"},
 	{"a failed fetch that counts for a later record",
 		one("stubs.go", "!s.damage.keys.Items[key].isUnreadable", "!s.damage.has(key)"),

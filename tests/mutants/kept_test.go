@@ -36,7 +36,7 @@ var forgotten = []fault{
 		one("configvotes.go", "	m.persist(out)\n	m.replyConfig(env, paxos.ConfigPromise{", "	m.replyConfig(env, paxos.ConfigPromise{"),
 		seeds("seats"), "a vote before its write"},
 	{"a merge whose end is not written",
-		one("statemerge.go", "	m.merge = nil\n	m.persist(out)\n", "	m.merge = nil\n"),
+		one("merge.go", "	m.merge = nil\n	m.persist(out)\n", "	m.merge = nil\n"),
 		seeds("seats"), unwritten},
 }
 

@@ -157,7 +157,7 @@ var spareCopies = []fault{
 		one("persist.go", "m.inherited = s.Incremental && !m.cfg.KeepsVote(m.self)", "m.inherited = false"),
 		own("TestOutdatedCopyRevivesNoKey"), "deleted keys have returned"},
 	{"an outdated copy that a full merge keeps",
-		one("statemerge.go", "		m.acceptor.Wipe(out)\n", ""),
+		one("merge.go", "		m.acceptor.Wipe(out)\n", ""),
 		own("TestOutdatedCopyRevivesNoKey"), "deleted keys have returned"},
 	{"an outdated copy in a seat that keeps its vote",
 		one("retention.go", ", c.IsResetSource(m.self):", ":"),

@@ -59,7 +59,7 @@ var rollbacks = []fault{
 		one("rollback.go", "	m.reportProgress(out)\n", ""),
 		own("TestWritesDuringCheckAreReported"), "Error Trace"},
 	{"a merge from a member that is still checking",
-		one("statemerge.go", " || m.suspended(m.self)", ""),
+		one("merge.go", " || m.suspended(m.self)", ""),
 		own("TestCheckingMemberIgnoresMembershipRequests"), "Error Trace"},
 	{"a vote in a recovery by a member that is still checking",
 		one("configvotes.go", "	case m.suspended(m.self):\n", ""),
