@@ -27,7 +27,7 @@ var relays = []fault{
 		one("rtt.go", "if p.rtt <= near+rttTolerance {", "if p.rtt <= near {"),
 		check{pkg: "sim", test: "^TestPutsStayFastWhenPartialPartitionStarts$"}, "Error Trace"},
 	{"a tied put that waits in the line of its key",
-		one("round.go", "Output) {\n	if p.lacksDirectQuorum(o) {\n		p.park(o, out)\n", "Output) {\n	if p.lacksDirectQuorum(o) {\n		p.awaitQuorum(o, out)\n"),
+		one("round.go", "Output) {\n	if p.lacksDirectQuorum(o) {\n		p.postpone(o, out)\n", "Output) {\n	if p.lacksDirectQuorum(o) {\n		p.awaitQuorum(o, out)\n"),
 		text("partial-cut"), "Error Trace"},
 	{"a change of size after which members cannot copy what the others hold",
 		one("configround.go", ", s.kind.resizes() && m.resizeWouldIsolate(r, out):\n", ":\n"),

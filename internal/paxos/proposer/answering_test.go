@@ -212,7 +212,7 @@ func (silent) IsFinal(paxos.Key) bool                { return false }
 func (silent) Gone(paxos.Tie)                        {}
 
 // An operation that waits for connections gives back the permit that it has.
-func TestParkedOperationReleasesItsPermit(t *testing.T) {
+func TestPostponedOperationReleasesItsPermit(t *testing.T) {
 	ns, _, p := proposerOfThree()
 	var out paxos.Output
 	key := paxos.Key("k")
@@ -297,7 +297,7 @@ func TestSuspicionsOutsideWindowDoNotCount(t *testing.T) {
 	}
 }
 
-// The first operation is parked in the new epoch, which starts the second.
+// The first operation is postponed in the new epoch, which starts the second.
 func TestNewEpochStartsOneRoundOfEachOperation(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
 	var out paxos.Output

@@ -80,8 +80,8 @@ func (p *Proposer) admitOrAbandon(o *op, cur *paxos.Entry, out *paxos.Output) (i
 // lacksRoom reports whether a verdict means that the members have no room now.
 func lacksRoom(v capacity.Verdict) bool { return v == capacity.Await || v == capacity.Refuse }
 
-// awaitRoomOrRefuse handles a write for which lacksRoom holds. While it waits, it is parked, so
-// that it delays no delete of its key. Each of its attempts begins with a query.
+// awaitRoomOrRefuse handles a write for which lacksRoom holds. While it waits, it is postponed,
+// so that it delays no delete of its key. Each of its attempts begins with a query.
 func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos.Output) {
 	switch {
 	case p.admission.outlook.AwaitsCollection:
@@ -95,7 +95,7 @@ func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos
 	}
 	p.setGrowth(o, 0)
 	o.queriedFirst = false
-	p.park(o, out)
+	p.postpone(o, out)
 }
 
 // RoomWait returns why a write that has sent nothing has had to wait for room.

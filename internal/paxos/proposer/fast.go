@@ -83,7 +83,7 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	}
 	p.noteKeptTie(o, out)
 	if p.lacksDirectQuorum(o) {
-		p.park(o, out)
+		p.postpone(o, out)
 		return
 	}
 	o.triedFast = true

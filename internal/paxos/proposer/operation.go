@@ -46,9 +46,9 @@ type op struct {
 	// requeried is set once a get has repeated its query because of a provisional vote.
 	requeried bool
 	// direct is set if the requests must not be relayed. A quorum has then recently received data
-	// from this node and will not suspect it soon, which holders rely on. parked is set while the
-	// operation waits for direct connections or for room outside its key's queue.
-	direct, parked bool
+	// from this node and will not suspect it soon, which holders rely on. postponed is set while
+	// the operation waits for direct connections or for room outside its key's queue.
+	direct, postponed bool
 	// lostRounds counts the rounds lost to higher ballots, and restarts when a permit is granted.
 	lostRounds int
 	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot:
@@ -231,8 +231,8 @@ func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 // enqueue appends an operation to its key's queue. Only the head of the queue runs rounds. A
 // background Settle goes right behind the head, because gets wait for it.
 func (p *Proposer) enqueue(o *op, out *paxos.Output) {
-	if o.parked {
-		p.unpark(o)
+	if o.postponed {
+		p.resume(o)
 	}
 	l := p.queues.Items[o.req.Key]
 	if l == nil {
@@ -255,9 +255,9 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	p.countQueued(o, 1)
 }
 
-// park removes an operation from its key's queue while it waits for direct connections or for room,
-// so that it does not block operations that need neither. A timer enqueues it again.
-func (p *Proposer) park(o *op, out *paxos.Output) {
+// postpone removes an operation from its key's queue while it waits for direct connections or for
+// room, so that it does not block operations that need neither. A timer enqueues it again.
+func (p *Proposer) postpone(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
 	if o.permit {
 		p.releasePermit(o, out)
@@ -265,17 +265,17 @@ func (p *Proposer) park(o *op, out *paxos.Output) {
 	others := p.dequeue(o)
 	o.phase, o.ownsKey = waiting, false
 	p.countQueued(o, 1)
-	o.parked = true
+	o.postponed = true
 	p.backOff(o, maxBackoffAttempt, out)
 	if others {
 		p.startFirst(o.req.Key, out)
 	}
 }
 
-// unpark clears the parked state of an operation.
-func (p *Proposer) unpark(o *op) {
+// resume clears the postponed state of an operation.
+func (p *Proposer) resume(o *op) {
 	p.countQueued(o, -1)
-	o.parked = false
+	o.postponed = false
 }
 
 // dequeue removes an operation from its key's queue, and reports whether others remain.
@@ -317,7 +317,7 @@ func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
 	}
 }
 
-// countQueued adds n to the number of queued or parked operations, if o has a caller.
+// countQueued adds n to the number of queued or postponed operations, if o has a caller.
 func (p *Proposer) countQueued(o *op, n int) {
 	if o.id < backgroundOp {
 		p.queued += n

@@ -46,8 +46,8 @@ type Proposer struct {
 	// spare has those of earlier inputs, for reuse.
 	ended []*op
 	spare containers.FreeList[op]
-	// queued is the number of callers' operations that are parked, or wait behind another operation
-	// on their key.
+	// queued is the number of callers' operations that are postponed, or wait behind another
+	// operation on their key.
 	queued      int
 	permits     map[paxos.Key]*permits
 	background  backgroundOps
@@ -84,7 +84,7 @@ func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
 		background: backgroundOps{next: backgroundOp}}
 }
 
-// Active returns the number of callers' operations that are neither parked nor queued behind
+// Active returns the number of callers' operations that are neither postponed nor queued behind
 // another operation on their key.
 func (p *Proposer) Active() int {
 	b := &p.background
@@ -298,8 +298,8 @@ func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.setGrowth(o, 0)
 	p.ops.Delete(o.id)
 	p.cancelRequest(o)
-	if o.parked {
-		p.unpark(o)
+	if o.postponed {
+		p.resume(o)
 	}
 	if o.permit {
 		p.releasePermit(o, out)

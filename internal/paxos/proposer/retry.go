@@ -35,8 +35,8 @@ func decideRetry(r *paxos.Request, v view) (decision, bool) {
 			// itself.
 			return v.finish(cur, tookEffect(r, rev, cur)), true
 		case rev.Proposer == earliest.Proposer, !r.Earlier.IsZero():
-			// rev may hide ours: this node runs other writes while one is parked, and an earlier
-			// attempt ran on any node.
+			// rev may hide ours: this node runs other writes while one is postponed, and an
+			// earlier attempt ran on any node.
 			horizon = paxos.MaxBallot(horizon, rev)
 		}
 	}

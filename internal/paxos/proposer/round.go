@@ -62,7 +62,7 @@ func (p *Proposer) startRound(o *op, out *paxos.Output) {
 // prepare starts phase 1 at a new ballot.
 func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	if p.lacksDirectQuorum(o) {
-		p.park(o, out)
+		p.postpone(o, out)
 		return
 	}
 	if p.lacksQuorum() {
@@ -198,7 +198,7 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 	}
 	p.noteKeptTie(o, out)
 	if p.lacksDirectQuorum(o) {
-		p.park(o, out)
+		p.postpone(o, out)
 		return
 	}
 	o.claimBallot()
@@ -419,13 +419,13 @@ func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.ownsKey:
 		p.query(o, out) // see onEntryStillLive
 	case t.Kind == paxos.TimerBackoff && !o.ownsKey:
-		p.enqueue(o, out) // it was parked
+		p.enqueue(o, out) // it was postponed
 	case t.Kind == paxos.TimerBackoff, o.phase == fastAccepting:
 		p.prepare(o, out)
 	case o.phase == waiting:
 		p.resendPermit(o, t, out)
 	case p.lacksDirectQuorum(o):
-		p.park(o, out)
+		p.postpone(o, out)
 	case o.isRepeatable() && o.resends >= 3:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are unreachable: a later sweep retries
 	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):

@@ -44,7 +44,7 @@ type valueBudget struct {
 	limit, used int
 	// queue has the waiting operations. Its first item is never outdated.
 	queue      containers.Queue[valueWaiter]
-	lastTicket uint64
+	lastSerial uint64
 }
 
 // FollowLocalEntries sets the function that returns the local acceptor's entry or stub, or nil.
@@ -52,10 +52,10 @@ func (p *Proposer) FollowLocalEntries(entry func(paxos.Key) *paxos.Entry) {
 	p.values.localEntry = entry
 }
 
-// valueWaiter is a place in the queue. It is outdated unless the operation has that ticket.
+// valueWaiter is a place in the queue. It is outdated unless the operation has that serial.
 type valueWaiter struct {
 	op     *op
-	ticket uint64
+	serial uint64
 }
 
 // valueShare is an operation's part of the budget.
@@ -63,8 +63,9 @@ type valueShare struct {
 	// longest is the size of the longest large value that the key is known to have had, or 0.
 	longest int
 	bytes   int
-	// ticket is set while the operation waits for a share. It then continues with the phase next.
-	ticket uint64
+	// serial numbers the current wait for a share, and is 0 if there is none. After the wait, the
+	// operation continues with the phase next.
+	serial uint64
 	next   phase
 }
 
@@ -77,8 +78,8 @@ func (b *valueBudget) fits(o *op, bytes int) bool {
 // grant sets the share of o, and removes o from the queue.
 func (b *valueBudget) grant(o *op, bytes int) {
 	b.used += bytes - o.share.bytes
-	o.share.bytes, o.share.ticket = bytes, 0
-	for !b.queue.Empty() && b.queue.First().op.share.ticket != b.queue.First().ticket {
+	o.share.bytes, o.share.serial = bytes, 0
+	for !b.queue.Empty() && b.queue.First().op.share.serial != b.queue.First().serial {
 		b.queue.Pop()
 	}
 }
@@ -139,11 +140,11 @@ func (p *Proposer) takeShare(o *op, bytes int, next phase) bool {
 	case (o.share.bytes > 0 || b.queue.Empty()) && b.fits(o, bytes):
 		b.grant(o, bytes)
 		return true
-	case o.share.ticket == 0:
+	case o.share.serial == 0:
 		p.cancelRequest(o)
-		b.lastTicket++
-		o.phase, o.share.ticket = waiting, b.lastTicket
-		b.queue.Push(valueWaiter{o, o.share.ticket})
+		b.lastSerial++
+		o.phase, o.share.serial = waiting, b.lastSerial
+		b.queue.Push(valueWaiter{o, o.share.serial})
 	}
 	o.share.next = next
 	return false
