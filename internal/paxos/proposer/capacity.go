@@ -69,8 +69,7 @@ func (p *Proposer) admitOrAbandon(o *op, cur *paxos.Entry, out *paxos.Output) (i
 	case capacity.Delay:
 		p.cancelRequest(o)
 		p.setGrowth(o, 0)
-		o.phase = waiting
-		p.backOff(o, delayAttempt, out)
+		p.backOff(o, backingOff, delayAttempt, out)
 	default:
 		p.awaitRoomOrRefuse(o, verdict, out)
 	}

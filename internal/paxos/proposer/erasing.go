@@ -72,12 +72,11 @@ func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 		return
 	}
 	p.cancelRequest(o)
-	o.phase = waiting
 	attempt := 1
 	for ; late >= 4; late /= 2 { // as if the backoff had doubled since the deadline
 		attempt++
 	}
-	p.backOff(o, attempt, out)
+	p.backOff(o, awaitingDeadline, attempt, out)
 }
 
 // justPassed reports whether a deadline of e has just passed, and by how many milliseconds. The

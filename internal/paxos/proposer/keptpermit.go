@@ -10,7 +10,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // takePermit requests the permit of a TakePermit operation. It finishes in keepPermit, or without a
 // permit on its backoff timer.
 func (p *Proposer) takePermit(o *op, out *paxos.Output) {
-	o.phase, o.lostRounds = waiting, 1
+	o.lostRounds = 1
 	p.requestPermit(o, out)
 }
 
@@ -22,7 +22,7 @@ func (p *Proposer) keepPermit(o *op, out *paxos.Output) {
 	p.keptPermits.Set(key, o.id)
 	o.permit = false
 	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
-	if head := p.first(key); head != nil && head.permit && !head.granted && head.phase == waiting {
+	if head := p.first(key); head != nil && head.permit && !head.granted && head.phase.isIdle() {
 		p.releasePermit(head, out)
 		p.prepare(head, out)
 	}

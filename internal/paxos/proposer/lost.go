@@ -67,9 +67,9 @@ func (p *Proposer) isUnavoidable(o *op, cur *paxos.Entry) bool {
 	return len(lost) >= p.cfg.MinIntersecting()
 }
 
-// stopsAwaitingValue reports whether a round has just waited long enough in avoidLost.
+// stopsAwaitingValue reports whether a round in phase 1 has just waited long enough in avoidLost.
 func (o *op) stopsAwaitingValue() bool {
-	return o.needsValue && o.phase == preparing && o.resends == maxLostResends && o.promises.Outcome() == paxos.Reached
+	return o.needsValue && o.resends == maxLostResends && o.promises.Outcome() == paxos.Reached
 }
 
 // continueWithoutValue handles a decision that lacks the value of cur, and reports whether the

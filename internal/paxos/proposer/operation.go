@@ -9,21 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// phase is the state of an operation, named for what the operation waits for.
-type phase uint8
-
-const (
-	waiting       phase = iota // a configuration, its key's queue, a permit, a share or a backoff
-	querying                   // replies to a query
-	surveying                  // replies to a survey
-	fastPreparing              // the local acceptor's promise on the fast path
-	fastAccepting              // the other members' votes on the fast path
-	preparing                  // promises
-	inspecting                 // the members' states of the ties of cur
-	accepting                  // votes
-	ended
-)
-
 // op is a running operation. Each request to the members has a round number that no other round
 // uses, so a late reply to an earlier request matches no op.
 type op struct {
@@ -46,9 +31,8 @@ type op struct {
 	// requeried is set once a get has repeated its query because of a provisional vote.
 	requeried bool
 	// direct is set if the requests must not be relayed. A quorum has then recently received data
-	// from this node and will not suspect it soon, which holders rely on. postponed is set while
-	// the operation waits for direct connections or for room outside its key's queue.
-	direct, postponed bool
+	// from this node and will not suspect it soon, which holders rely on.
+	direct bool
 	// lostRounds counts the rounds lost to higher ballots, and restarts when a permit is granted.
 	lostRounds int
 	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot:
@@ -231,9 +215,6 @@ func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 // enqueue appends an operation to its key's queue. Only the head of the queue runs rounds. A
 // background Settle goes right behind the head, because gets wait for it.
 func (p *Proposer) enqueue(o *op, out *paxos.Output) {
-	if o.postponed {
-		p.resume(o)
-	}
 	l := p.queues.Items[o.req.Key]
 	if l == nil {
 		l = o.queueBuf[:0]
@@ -251,7 +232,7 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 		return
 	}
 	p.cancelRequest(o)
-	o.phase = waiting
+	o.phase = queued
 	p.countQueued(o, 1)
 }
 
@@ -263,19 +244,19 @@ func (p *Proposer) postpone(o *op, out *paxos.Output) {
 		p.releasePermit(o, out)
 	}
 	others := p.dequeue(o)
-	o.phase, o.ownsKey = waiting, false
+	o.ownsKey = false
 	p.countQueued(o, 1)
-	o.postponed = true
-	p.backOff(o, maxBackoffAttempt, out)
+	p.backOff(o, postponed, maxBackoffAttempt, out)
 	if others {
 		p.startFirst(o.req.Key, out)
 	}
 }
 
-// resume clears the postponed state of an operation.
-func (p *Proposer) resume(o *op) {
+// resume returns a postponed operation to its key's queue.
+func (p *Proposer) resume(o *op, out *paxos.Output) {
 	p.countQueued(o, -1)
-	o.postponed = false
+	o.phase = queued
+	p.enqueue(o, out)
 }
 
 // dequeue removes an operation from its key's queue, and reports whether others remain.
@@ -334,7 +315,6 @@ func (p *Proposer) sorted() []*op {
 // backoff short.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
-	o.phase = waiting
 	o.lostRounds++
 	if o.lostRounds >= 3 && !o.permit && !p.keepsPermit(o.req.Key) {
 		p.requestPermit(o, out)
@@ -349,7 +329,7 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 		p.prepare(o, out)
 		return
 	}
-	p.backOff(o, o.lostRounds, out)
+	p.backOff(o, backingOff, o.lostRounds, out)
 }
 
 // hasNoRival reports whether the other writers of a key wait for o: it has the key's permit or its
@@ -364,9 +344,9 @@ func (p *Proposer) hasNoRival(o *op) bool {
 // lock queue of a key.
 func (p *Proposer) FollowLockTurns(has func(paxos.Key) bool) { p.hasLockTurn = has }
 
-// backOff arms the timer that starts the operation's next round.
-func (p *Proposer) backOff(o *op, attempt int, out *paxos.Output) {
-	o.round = p.counter.Draw(p.now)
+// backOff puts an operation into a phase that a backoff timer ends, and arms that timer.
+func (p *Proposer) backOff(o *op, ph phase, attempt int, out *paxos.Output) {
+	o.phase, o.round = ph, p.counter.Draw(p.now)
 	p.round.Set(o.round, o)
 	out.Timers = append(out.Timers, paxos.Timer{Kind: paxos.TimerBackoff, Attempt: attempt, Op: o.id, Round: o.round})
 }
@@ -389,7 +369,7 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
-	beaten := o.phase == waiting || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
+	beaten := o.phase.isIdle() || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
 		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the write replaces
 	if o.ownsKey && o.req.Writes() && beaten {
 		p.query(o, out)
@@ -404,7 +384,7 @@ func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 	if o == nil || !o.ownsKey || !o.req.Writes() || o.phase == querying {
 		return
 	}
-	o.missed = o.phase != waiting && m.Ballot.Less(o.ballot)
+	o.missed = !o.phase.isIdle() && m.Ballot.Less(o.ballot)
 	if !o.missed {
 		p.query(o, out)
 	}

@@ -25,11 +25,11 @@ type permit struct {
 func (p *Proposer) requestPermit(o *op, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	if coordinator.IsZero() {
-		p.backOff(o, o.lostRounds, out)
+		p.backOff(o, backingOff, o.lostRounds, out)
 		return
 	}
 	o.permit = true
-	o.round = p.counter.Draw(p.now)
+	o.phase, o.round = awaitingPermit, p.counter.Draw(p.now)
 	o.resends = 0
 	p.round.Set(o.round, o)
 	p.send(paxos.PermitRequest{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
@@ -43,7 +43,7 @@ func (p *Proposer) resendPermit(o *op, t paxos.Timer, out *paxos.Output) {
 	o.resends++
 	if o.resends > 3 || coordinator.IsZero() {
 		p.cancelRequest(o)
-		p.backOff(o, o.lostRounds, out)
+		p.backOff(o, backingOff, o.lostRounds, out)
 		return
 	}
 	p.send(paxos.PermitRequest{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
@@ -97,7 +97,7 @@ func (p *Proposer) onPermitGrant(from paxos.NodeID, m paxos.PermitGrant, out *pa
 	}
 	if o.req.Kind == paxos.TakePermit {
 		p.keepPermit(o, out)
-	} else if o.phase == waiting && o.ownsKey && !o.granted {
+	} else if o.phase.isIdle() && o.ownsKey && !o.granted {
 		o.granted, o.lostRounds = true, 0
 		p.cancelRequest(o)
 		p.prepare(o, out)

@@ -114,7 +114,7 @@ func (p *Proposer) begin(o *op, out *paxos.Output) {
 	case o.req.Kind == paxos.SurveyKeys:
 		p.survey(o, out)
 	case p.cfg.Epoch == 0:
-		o.phase = waiting
+		o.phase = awaitingConfig
 	case o.req.Kind == paxos.TakePermit:
 		p.takePermit(o, out)
 	case p.mustAwaitSettle(o):
@@ -173,7 +173,7 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 			continue // it finished together with an earlier operation on its key
 		case o.round > before:
 			continue // it has started in this epoch, when an earlier operation left its key
-		case o.phase == waiting && o.round != 0:
+		case o.phase.isDelay():
 			continue // the backoff or permit continues, and the next round uses a new ballot
 		}
 		p.cancelRequest(o)
@@ -298,8 +298,8 @@ func (p *Proposer) end(o *op, out *paxos.Output) {
 	p.setGrowth(o, 0)
 	p.ops.Delete(o.id)
 	p.cancelRequest(o)
-	if o.postponed {
-		p.resume(o)
+	if o.phase == postponed {
+		p.countQueued(o, -1)
 	}
 	if o.permit {
 		p.releasePermit(o, out)

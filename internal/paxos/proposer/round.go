@@ -98,12 +98,11 @@ func (p *Proposer) lacksDirectQuorum(o *op) bool { return o.direct && len(p.up) 
 // start again ends instead.
 func (p *Proposer) awaitQuorum(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
-	o.phase = waiting
 	if o.isRepeatable() {
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 		return
 	}
-	p.backOff(o, maxBackoffAttempt, out)
+	p.backOff(o, backingOff, maxBackoffAttempt, out)
 }
 
 // maxBackoffAttempt is an attempt number that selects the longest backoff.
@@ -387,66 +386,5 @@ func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		} else if counts && env.From == p.localMember && o.needsOneVote && o.isProvisional() {
 			p.sendMessage(o, out, o.unanswered()...) // the provisional voters have not been sent the Accept
 		}
-	}
-}
-
-// Fire handles an expired timer.
-func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
-	switch t.Kind {
-	case paxos.TimerCollect:
-		p.collectNow(t.Key, out)
-	case paxos.TimerPermit:
-		p.onPermitExpired(t, out)
-	default:
-		if o := p.round.Items[t.Round]; o != nil && o.id == t.Op {
-			p.fire(o, t, out)
-		}
-	}
-}
-
-// fire handles the expiry of an operation's backoff or resend timer.
-func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
-	if o.phase == fastAccepting && o.isProvisional() {
-		p.leaveFastPath(o, out)
-		if o.round != t.Round || o.phase != preparing {
-			return
-		}
-	}
-	switch {
-	case t.Kind == paxos.TimerBackoff && o.phase == accepting: // a fast put has received its vote in the meantime
-	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.TakePermit:
-		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // the caller continues without a permit
-	case t.Kind == paxos.TimerBackoff && o.req.Kind == paxos.Erase && !o.ownsKey:
-		p.query(o, out) // see onEntryStillLive
-	case t.Kind == paxos.TimerBackoff && !o.ownsKey:
-		p.enqueue(o, out) // it was postponed
-	case t.Kind == paxos.TimerBackoff, o.phase == fastAccepting:
-		p.prepare(o, out)
-	case o.phase == waiting:
-		p.resendPermit(o, t, out)
-	case p.lacksDirectQuorum(o):
-		p.postpone(o, out)
-	case o.isRepeatable() && o.resends >= 3:
-		p.finish(o, paxos.Result{Kind: paxos.Done}, out) // members are unreachable: a later sweep retries
-	case o.phase == querying && o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
-		p.startRound(o, out) // a quorum replied and disagrees
-	case o.phase == surveying && p.isSurveyOver(o):
-		p.endLateSurvey(o, out)
-	case o.phase == inspecting:
-		p.inspectOrDecide(o, out) // a missing reply does not count as a suspicion
-	case o.phase == preparing && o.promises.Refused(), o.phase == accepting && o.accepts.Refused():
-		p.lose(o, out) // the members that could outvote the Nack are not replying
-	default:
-		o.resends++
-		if o.stopsAwaitingValue() {
-			p.onPromiseQuorum(o, out)
-			if o.round != t.Round || o.phase != preparing {
-				return
-			}
-		}
-		p.rtt.onResend(p.monotonic, o.round)
-		p.sendMessage(o, out, o.unanswered()...)
-		t.Attempt++
-		out.Timers = append(out.Timers, t)
 	}
 }

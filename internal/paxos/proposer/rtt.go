@@ -319,7 +319,7 @@ func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 	x, s := p.rtt.all, &p.delays
 	if o := p.round.Items[t.Round]; t.Kind == paxos.TimerBackoff {
 		x = p.rtt.quorum
-	} else if o != nil && o.phase != waiting {
+	} else if o != nil && !o.phase.isIdle() {
 		x = p.latencyOf(o)
 	}
 	switch t.Kind {

@@ -143,7 +143,7 @@ func (p *Proposer) takeShare(o *op, bytes int, next phase) bool {
 	case o.share.serial == 0:
 		p.cancelRequest(o)
 		b.lastSerial++
-		o.phase, o.share.serial = waiting, b.lastSerial
+		o.phase, o.share.serial = awaitingShare, b.lastSerial
 		b.queue.Push(valueWaiter{o, o.share.serial})
 	}
 	o.share.next = next
