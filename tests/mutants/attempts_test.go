@@ -32,7 +32,7 @@ var abandoned = []fault{
 		one("start.go", "retried := r.IsRetry() && len(r.Ties) > 0", "retried := false"),
 		own("TestRetryOfTiedPutIsNotServedFromMemory"), "Not equal"},
 	{"a release that does not record its tombstone",
-		one("settle.go", "		o.erased = b\n", ""),
+		one("settle.go", "		o.settle.erased = b\n", ""),
 		seeds("rounds"), "a release reported no change"},
 	{"a cancelled change that is not settled",
 		one("proposer.go", "			p.settle(o.req.Key, o.unsettled(), out)\n		}\n", "		}\n"),

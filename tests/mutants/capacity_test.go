@@ -36,7 +36,7 @@ var fullNodes = []fault{
 		one("outlook.go", "return Await", "return Refuse"),
 		own("TestWriteWaitsUntilTombstonesAreCollected"), "the put has not waited"},
 	{"a write that waits for room forever",
-		one("capacity.go", " || p.monotonic >= o.awaitsRoomUntil", ""),
+		one("capacity.go", " || p.monotonic >= o.room.awaitsUntil", ""),
 		own("TestWaitForRoomEndsWithRefusalIfNoSeatCanBeVacated"), "the result after the wait"},
 	{"a refusal of a write that waits for a collection",
 		one("capacity.go", "case p.admission.outlook.AwaitsCollection:", "case false:"),

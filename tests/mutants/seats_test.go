@@ -25,7 +25,7 @@ var epochs = []fault{
 		},
 		search("replace"), astray},
 	{"phases of one ballot over two epochs",
-		one("proposer.go", "		case o.ownsKey:\n			p.prepare(o, out)\n", "		case o.ownsKey:\n			p.sendRequest(o, o.phase, o.ballot.Counter, cfg.Members(), o.message, out)\n"),
+		one("proposer.go", "		case o.queue.ownsKey:\n			p.prepare(o, out)\n", "		case o.queue.ownsKey:\n			p.sendRequest(o, o.phase, o.ballot.Counter, cfg.Members(), o.message, out)\n"),
 		own("TestErasuresEndTogetherInANewEpoch"), "Error Trace"},
 	{"promises that are not merged",
 		one("merge.go", "paxos.MaxBallot(promised, kr.Promised)}", "promised}"),

@@ -26,7 +26,7 @@ var swaps = []fault{
 		one("merge.go", "case kr.Held.Entry != nil && held", "case kr.Held.Entry != nil && !kr.HasLineage() && held"),
 		search("swaps-replace"), "VIOLATION: "},
 	{"a queued swap that is failed by a round that began before it",
-		one("swap.go", "x.queuedAt >= o.ballot.Counter || ", ""),
+		one("swap.go", "x.queue.joinedAt >= o.ballot.Counter || ", ""),
 		own("TestSwapIsNotFailedByEarlierRound"), "Should be true"},
 }
 

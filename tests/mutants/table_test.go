@@ -119,7 +119,7 @@ var rounds = []fault{
 		one("operation.go", "return v.Entry.Live() && v.Entry.Rev == e.Rev }", "return v.Entry.Live() && !e.Rev.IsZero() }"),
 		search("rounds-3"), "VIOLATION: tie"},
 	{"collect before all hold one ballot",
-		one("read.go", "		if o.answers.Answered() {\n			p.collect", "		if o.answers.Outcome() == paxos.Reached {\n			p.collect"),
+		one("read.go", "		if o.read.answers.Answered() {\n			p.collect", "		if o.read.answers.Outcome() == paxos.Reached {\n			p.collect"),
 		search("collect-4"), "VIOLATION: answer"},
 	{"floor not raised",
 		one("acceptor.go", "m.Ballot, m.Ballot, out)\n", "paxos.Ballot{}, m.Ballot, out)\n"),

@@ -31,7 +31,7 @@ func TestRoundsContinueWithoutCoordinator(t *testing.T) {
 	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
 	var out paxos.Output
-	o := &op{id: 1, req: paxos.Request{Kind: paxos.Put, Key: "k"}, lostRounds: 3}
+	o := &op{id: 1, req: paxos.Request{Kind: paxos.Put, Key: "k"}, contention: contentionState{lostRounds: 3}}
 	p.ops.Set(1, o)
 	p.requestPermit(o, &out)
 	require.Equal(t, paxos.NodeID{Name: "b", Incarnation: 1}, out.Messages[0].To)
@@ -221,12 +221,12 @@ func TestPostponedOperationReleasesItsPermit(t *testing.T) {
 	}
 	p.Start(1, paxos.Request{Kind: paxos.Put, Key: key, Ties: []paxos.Tie{{Kind: paxos.TieNode, Node: "b", Creation: 1}}}, &out)
 	o := p.ops.Items[1]
-	o.permit, o.granted = true, true
+	o.contention.permit = permitGranted
 	p.SetUp(ns[:1])
 	resend := out.Timers[0]
 	out.Reset()
 	p.Fire(resend, &out)
-	require.False(t, o.ownsKey)
+	require.False(t, o.queue.ownsKey)
 	require.Equal(t, paxos.PermitDone{Key: key, Op: 1}, out.Messages[0].Body)
 }
 

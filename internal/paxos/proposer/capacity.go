@@ -20,7 +20,7 @@ const (
 type admission struct {
 	// outlook is nil until FollowOutlook is called.
 	outlook *capacity.Outlook
-	// inFlight is the sum of op.demand.
+	// inFlight is the sum of roomState.demand.
 	inFlight capacity.InFlight
 }
 
@@ -38,7 +38,7 @@ func (p *Proposer) checkRoom(o *op, c capacity.Change) (capacity.Demand, capacit
 		class = paxos.ClassRelease
 	}
 	demand, others := outlook.Now.DemandOf(c, class), p.admission.inFlight
-	others[o.demand.Class] -= o.demand.Bytes
+	others[o.room.demand.Class] -= o.room.demand.Bytes
 	return demand, outlook.Check(demand, &others)
 }
 
@@ -48,7 +48,7 @@ func (p *Proposer) admit(o *op, cur *paxos.Entry) capacity.Verdict {
 	demand, verdict := p.checkRoom(o, capacity.Change{Key: o.req.Key, Before: cur, After: o.plan.propose})
 	if verdict == capacity.Admit {
 		p.setGrowth(o, 0) // its class may change
-		o.demand.Class = demand.Class
+		o.room.demand.Class = demand.Class
 		p.setGrowth(o, demand.Bytes)
 	}
 	return verdict
@@ -56,8 +56,8 @@ func (p *Proposer) admit(o *op, cur *paxos.Entry) capacity.Verdict {
 
 // setGrowth sets the bytes that o has in flight.
 func (p *Proposer) setGrowth(o *op, bytes int64) {
-	p.admission.inFlight[o.demand.Class] += bytes - o.demand.Bytes
-	o.demand.Bytes = bytes
+	p.admission.inFlight[o.room.demand.Class] += bytes - o.room.demand.Bytes
+	o.room.demand.Bytes = bytes
 }
 
 // admitOrAbandon reports whether the round of o may continue with its plan. Otherwise it finishes
@@ -84,23 +84,23 @@ func lacksRoom(v capacity.Verdict) bool { return v == capacity.Await || v == cap
 func (p *Proposer) awaitRoomOrRefuse(o *op, verdict capacity.Verdict, out *paxos.Output) {
 	switch {
 	case p.admission.outlook.AwaitsCollection:
-		o.roomWait, o.awaitsRoomUntil = capacity.WaitForCollection, p.monotonic+maxRoomWait
-	case o.roomWait == capacity.NoWait:
-		o.roomWait, o.awaitsRoomUntil = capacity.WaitUncertain, p.monotonic+maxRoomWait
+		o.room.wait, o.room.awaitsUntil = capacity.WaitForCollection, p.monotonic+maxRoomWait
+	case o.room.wait == capacity.NoWait:
+		o.room.wait, o.room.awaitsUntil = capacity.WaitUncertain, p.monotonic+maxRoomWait
 	}
-	if verdict == capacity.Refuse || p.monotonic >= o.awaitsRoomUntil {
+	if verdict == capacity.Refuse || p.monotonic >= o.room.awaitsUntil {
 		p.finish(o, paxos.Result{Kind: paxos.Full}, out)
 		return
 	}
 	p.setGrowth(o, 0)
-	o.queriedFirst = false
+	o.room.queriedFirst = false
 	p.postpone(o, out)
 }
 
 // RoomWait returns why a write that has sent nothing has had to wait for room.
 func (p *Proposer) RoomWait(id paxos.OpID) capacity.Wait {
 	if o := p.ops.Items[id]; o != nil && !o.req.IsRetry() {
-		return o.roomWait
+		return o.room.wait
 	}
 	return capacity.NoWait
 }
@@ -112,7 +112,7 @@ func (p *Proposer) queriesFirst(o *op) bool {
 	if outlook == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
 		return false
 	}
-	return outlook.Now[paxos.ClassData] == 0 || o.roomWait != capacity.NoWait || lacksRoom(p.checkNewKey(o))
+	return outlook.Now[paxos.ClassData] == 0 || o.room.wait != capacity.NoWait || lacksRoom(p.checkNewKey(o))
 }
 
 // checkNewKey returns the verdict on an unconditional put whose key has no entry, and

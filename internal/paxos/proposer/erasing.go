@@ -25,7 +25,7 @@ func (p *Proposer) awaitsMoreSuspicions(o *op, suspects int) bool {
 // promises once it inspects, so the erasure runs another that waits for them. The first does not
 // wait, because a silent member would then delay most erasures.
 func (p *Proposer) missedSuspicions(o *op, v view) bool {
-	return o.req.Kind == paxos.Erase && o.phase == inspecting && o.tie == 0 && !o.awaitsAllPromises && !v.erasable &&
+	return o.req.Kind == paxos.Erase && o.phase == inspecting && o.inspection.tie == 0 && !o.inspection.awaitsAllPromises && !v.erasable &&
 		p.couldComplete(v.suspects, o.promises.Unanswered())
 }
 
@@ -49,7 +49,7 @@ func (p *Proposer) countReached(members []paxos.NodeID) (n int) {
 // finishes.
 func (p *Proposer) onEntryStillLive(o *op, e *paxos.Entry, out *paxos.Output) {
 	suspects, without := 0, 0
-	o.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) {
+	o.read.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) {
 		switch {
 		case !holdsEntry(a.Vote, e):
 			without++
@@ -92,6 +92,6 @@ func justPassed(now int64, e *paxos.Entry) (late int64, just bool) {
 
 // awaitsMoreAnswers reports whether o is an erasure that waits for more replies to its query.
 func (p *Proposer) awaitsMoreAnswers(o *op) bool {
-	r, _ := read(p.cfg.Quorum(), &o.answers)
+	r, _ := read(p.cfg.Quorum(), &o.read.answers)
 	return o.req.Kind == paxos.Erase && r == readEntry
 }

@@ -34,10 +34,10 @@ func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
 	if o.req.Class == paxos.ClassRestore { // the members may lack the room to write a provisional vote and then a vote
 		return false
 	}
-	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.triedFast || p.localMember.IsZero() || !p.expectsFastQuorum() || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
+	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.fast.tried || p.localMember.IsZero() || !p.expectsFastQuorum() || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
 		return false
 	}
-	o.fastRev = o.ballot
+	o.fast.rev = o.ballot
 	if p.cfg.Quorum() > 2 {
 		o.ballot.Counter = p.counter.Draw(p.now)
 	}
@@ -68,12 +68,12 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	suspects := v.suspects > 0 && !v.erasable && o.req.Kind != paxos.Release && len(suspectableTies(v.cur.Entry)) == 1
 	suspects = suspects && p.showsTime(o.ballot)
 	v.erasable = v.erasable || suspects
-	o.plan = decide(&o.req, o.fastRev, v)
+	o.plan = decide(&o.req, o.fast.rev, v)
 	e := o.plan.propose
 	switch {
-	case e == nil || e.Rev != o.fastRev, // anything but a new entry needs the promises of a quorum
-		p.admit(o, v.cur.Entry) != capacity.Admit,                                           // so does a refusal
-		o.promises.Of(p.localMember).Vote.Provisional != nil, !v.cur.Ballot.Less(o.fastRev): // the local acceptor would not vote for it either
+	case e == nil || e.Rev != o.fast.rev, // anything but a new entry needs the promises of a quorum
+		p.admit(o, v.cur.Entry) != capacity.Admit,                                            // so does a refusal
+		o.promises.Of(p.localMember).Vote.Provisional != nil, !v.cur.Ballot.Less(o.fast.rev): // the local acceptor would not vote for it either
 		p.sendRequest(o, preparing, o.ballot.Counter, p.others, o.plainPrepare(), out)
 		return
 	case !e.RaisesToken():
@@ -86,13 +86,13 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 		p.postpone(o, out)
 		return
 	}
-	o.triedFast = true
-	o.noteSent(o.fastRev)
-	o.fastVotes.Start(p.members, 0)
-	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot, Provisional: o.fastRev != o.ballot, Suspects: suspects}
+	o.fast.tried = true
+	o.noteSent(o.fast.rev)
+	o.fast.votes.Start(p.members, 0)
+	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, Entry: e, Over: v.cur.Ballot, Provisional: o.fast.rev != o.ballot, Suspects: suspects}
 	m.AllowsStub = v.cur.Entry.ValueBytes() > p.inlineBytes // a member that does not vote probably has the same entry
 	if m.Provisional {
-		o.provisional = paxos.ProvisionalVote{Entry: e, Need: p.cfg.Quorum() - 1}
+		o.fast.provisional = paxos.ProvisionalVote{Entry: e, Need: p.cfg.Quorum() - 1}
 	} else {
 		o.claimBallot()
 	}
@@ -139,7 +139,7 @@ func (p *Proposer) onFastNonVote(o *op, out *paxos.Output) {
 // onFastReply continues a fast proposal after a member's reply.
 func (p *Proposer) onFastReply(o *op, out *paxos.Output) {
 	switch {
-	case o.fastVotes.Count()+1 >= p.cfg.FastQuorum():
+	case o.fast.votes.Count()+1 >= p.cfg.FastQuorum():
 		p.completeFastQuorum(o, out)
 	case o.isProvisional():
 		p.awaitFastQuorum(o, out)
@@ -152,12 +152,12 @@ func (p *Proposer) onFastReply(o *op, out *paxos.Output) {
 // the local acceptor votes, and members that replied without a vote are sent an Accept.
 func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 	m := paxos.Accept{Key: o.req.Key, Ballot: o.ballot, Entry: o.plan.propose}
-	o.needsOneVote = true
+	o.fast.needsOneVote = true
 	o.accepts.Start(p.members, p.cfg.Quorum())
 	if o.isProvisional() {
 		o.claimBallot()
 	} else {
-		o.fastVotes.Each(func(n paxos.NodeID, _ *struct{}) { o.accepts.Yes(n, struct{}{}) })
+		o.fast.votes.Each(func(n paxos.NodeID, _ *struct{}) { o.accepts.Yes(n, struct{}{}) })
 	}
 	// A member that does not share the suspicion only promises, so it needs an Accept. For
 	// tombstones, CollectDue sends one.
@@ -165,14 +165,14 @@ func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
 	if o.promises.Count() == p.cfg.FastQuorum() && p.local != nil && p.local.Vote(m, out) {
-		o.voted = true
+		o.fast.votedLocally = true
 		o.accepts.Yes(p.localMember, struct{}{})
 		p.onChosen(o, out)
 		return
 	}
 	p.sendRequest(o, accepting, o.ballot.Counter, nil, m, out)
 	for _, n := range p.members {
-		if !o.fastVotes.Replied(n) && o.promises.Replied(n) { // even after a Nack, or phase 2 would wait for that member until its timeout
+		if !o.fast.votes.Replied(n) && o.promises.Replied(n) { // even after a Nack, or phase 2 would wait for that member until its timeout
 			p.sendMessage(o, out, n)
 		}
 	}
@@ -185,5 +185,5 @@ func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 // a quorum for a round between the entry's rev and the ballot of the Accept, and later rounds would
 // prefer the entry of that round.
 func (o *op) completesFastQuorum(by paxos.NodeID) bool {
-	return o.needsOneVote && o.fastVotes.Yes(by, struct{}{})
+	return o.fast.needsOneVote && o.fast.votes.Yes(by, struct{}{})
 }

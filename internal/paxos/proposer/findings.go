@@ -12,7 +12,7 @@ func (p *Proposer) evaluateSurvey(o *op) (f *paxos.Findings, disputed int) {
 	q := o.req.Survey
 	f = &paxos.Findings{Cluster: p.cfg.Cluster, Keys: q.Keys}
 	readers, ranges := make([]voteReader, 0, 8), make([]paxos.Range, 0, 8)
-	o.survey.replies.Each(func(_ paxos.NodeID, m *paxos.Surveyed) {
+	o.read.survey.replies.Each(func(_ paxos.NodeID, m *paxos.Surveyed) {
 		reader := voteReader{keys: q.Keys, votes: m.Votes}
 		if q.IsRange() {
 			reader.keys, ranges = m.Range.Keys, append(ranges, m.Range)
@@ -36,7 +36,7 @@ func (p *Proposer) evaluateSurvey(o *op) (f *paxos.Findings, disputed int) {
 		if q.IsRange() { // a member that omits a key reports no floor
 			result.Floor = paxos.Ballot{}
 		}
-		if _, unsettled := slices.BinarySearch(o.survey.unsettled, key); !unsettled {
+		if _, unsettled := slices.BinarySearch(o.read.survey.unsettled, key); !unsettled {
 			f.Results[i] = result
 		}
 	}

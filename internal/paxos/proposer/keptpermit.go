@@ -10,7 +10,7 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // takePermit requests the permit of a TakePermit operation. It finishes in keepPermit, or without a
 // permit on its backoff timer.
 func (p *Proposer) takePermit(o *op, out *paxos.Output) {
-	o.lostRounds = 1
+	o.contention.lostRounds = 1
 	p.requestPermit(o, out)
 }
 
@@ -20,9 +20,9 @@ func (p *Proposer) keepPermit(o *op, out *paxos.Output) {
 	key := o.req.Key
 	p.endKeptPermit(key, out)
 	p.keptPermits.Set(key, o.id)
-	o.permit = false
+	o.contention.permit = noPermit
 	p.finish(o, paxos.Result{Kind: paxos.Done}, out)
-	if head := p.first(key); head != nil && head.permit && !head.granted && head.phase.isIdle() {
+	if head := p.first(key); head != nil && head.contention.permit == permitRequested && head.phase.isIdle() {
 		p.releasePermit(head, out)
 		p.prepare(head, out)
 	}

@@ -9,129 +9,173 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
-// op is a running operation. Each request to the members has a round number that no other round
-// uses, so a late reply to an earlier request matches no op.
+// op is a running operation. Apart from the request and the phase, its state is grouped by the path
+// of the protocol that uses it.
 type op struct {
 	id    paxos.OpID
 	req   paxos.Request
 	phase phase
+	// direct is set if the requests must not be relayed. A quorum has then recently received data
+	// from this node and will not suspect it soon, which holders rely on.
+	direct bool
+	// needsValue is set once a decision has needed the value of a stub.
+	needsValue bool
+
+	pendingRequest
+	ballotState
+
+	queue      queueState
+	read       readState
+	fast       fastState
+	inspection inspectionState
+	contention contentionState
+	room       roomState
+	share      valueShare
+	settle     settleState
+
+	// sentBuf backs req.Sent, which rarely has more than one element. That saves an allocation.
+	sentBuf [1]paxos.Rev
+}
+
+// pendingRequest is the request whose replies an operation waits for.
+type pendingRequest struct {
+	// round is a number that no other request or delay uses, so a late reply or timer matches no
+	// op. It is 0 if the operation expects neither.
 	round uint64
-	// message is the pending request, which is resent to members that have not replied. since is
-	// the monotonic time at which it was first sent.
+	// message is resent to members that have not replied. since is the monotonic time at which it
+	// was first sent.
 	message paxos.Body
 	since   int64
-	// resends counts how often message was resent.
+	// resends counts how often the request was resent.
 	resends int
+}
+
+// ballotState is the state of the current round of Paxos, whether fast or ordinary.
+type ballotState struct {
+	ballot paxos.Ballot
+	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time.
+	// The wall clock keeps running while the process is suspended.
+	opened, openedAt int64
+	promises         paxos.Tally[paxos.Promise]
+	// plan is what decide has concluded from the promises.
+	plan decision
+	// proposedAt is the last ballot at which the operation sent an entry.
+	proposedAt paxos.Ballot
+	accepts    paxos.Tally[struct{}]
+}
+
+// queueState is an operation's place in the queue of its key.
+type queueState struct {
+	// ownsKey is set for the one operation of this node that may run rounds on the key. It stays
+	// set between the rounds.
+	ownsKey bool
+	// joinedAt is the highest ballot counter when the operation joined the queue.
+	joinedAt uint64
+	// buf backs the queue, which rarely has more than one element. That saves an allocation.
+	buf [1]*op
+}
+
+// readState is the state of an operation's queries or of its survey.
+type readState struct {
+	answers paxos.Tally[paxos.Answer]
+	// survey is nil unless the operation is a survey.
+	survey *surveyState
 	// choice is the rttEstimator.choice with which a get or a survey selected a subset of the
 	// members; 0 if it has queried all of them.
 	choice int
+	// collects counts the rounds that a collect has run to bring all members to one ballot.
+	collects uint8
 	// differs is set once a member has reported another ballot than the local acceptor, so that a
 	// ballot-only query cannot succeed. A survey sets it when it asks all members.
 	differs bool
 	// requeried is set once a get has repeated its query because of a provisional vote.
 	requeried bool
-	// direct is set if the requests must not be relayed. A quorum has then recently received data
-	// from this node and will not suspect it soon, which holders rely on.
-	direct bool
+}
+
+// fastState is the state of an operation on the fast path.
+type fastState struct {
+	// rev is the rev of the entry that the current round may propose on the fast path. provisional
+	// is set if the round has requested provisional votes for that entry.
+	rev         paxos.Rev
+	provisional paxos.ProvisionalVote
+	// votes has the members that voted for the fast proposal, provisionally or not.
+	votes paxos.Tally[struct{}]
+	// tried is set once the operation has sent a fast proposal.
+	tried bool
+	// needsOneVote is set once any further vote completes a fast quorum. The Accept then goes only
+	// to the members that replied without a vote.
+	needsOneVote bool
+	// votedLocally is set if the local acceptor voted through a direct call. The acceptor then
+	// reports the entry as learned when it receives Chosen, in the same input.
+	votedLocally bool
+}
+
+// inspectionState is the state with which a round finds out whether an entry is erasable.
+type inspectionState struct {
+	replies paxos.Tally[paxos.TieState]
+	// tie counts the ties inspected so far, for an entry whose ties are inspected one at a time.
+	tie int
+	// awaitsAllPromises reports that the rounds of an erasure inspect only after all reachable
+	// members have replied: see missedSuspicions.
+	awaitsAllPromises bool
+}
+
+// contentionState is the state of an operation that competes with other nodes for its key.
+type contentionState struct {
 	// lostRounds counts the rounds lost to higher ballots, and restarts when a permit is granted.
 	lostRounds int
 	// missed is set if an entry that the local acceptor lacks was chosen below the current ballot:
 	// see Missed.
 	missed bool
-	// ownsKey is set for the one operation of this node that may run rounds on the key. permit is
-	// set while it has requested a permit from the key's coordinator, and granted once it has
-	// received it.
-	ownsKey, permit bool
-	granted         bool
+	permit permitState
+}
 
-	// needsValue is set once a decision has needed the value of a stub.
-	needsValue bool
-	share      valueShare
-	// queriedFirst is set once a write has begun with a query: see queriesFirst.
-	queriedFirst bool
-	// demand is the room that the admitted entry of a write needs.
+// roomState is the state of a write's admission against the members' room.
+type roomState struct {
+	// demand is the room that the admitted entry needs.
 	demand capacity.Demand
-	// roomWait is why a write has had to wait for room, and awaitsRoomUntil the monotonic time at
-	// which it stops waiting.
-	roomWait        capacity.Wait
-	awaitsRoomUntil int64
+	// awaitsUntil is the monotonic time at which the write stops waiting for room, and wait is why
+	// it has had to wait.
+	awaitsUntil int64
+	wait        capacity.Wait
+	// queriedFirst is set once the write has begun with a query: see queriesFirst.
+	queriedFirst bool
+}
 
-	// triedFast is set once the operation has used the fast path.
-	triedFast bool
-	// fastRev is the rev of the entry that the current round may propose on the fast path.
-	// provisional is set if it has requested provisional votes for that entry.
-	fastRev     paxos.Rev
-	provisional paxos.ProvisionalVote
-	// fastVotes has the members that voted for the fast proposal, provisionally or not.
-	// needsOneVote is set once any further vote completes a fast quorum; the Accept then goes only
-	// to the members that replied without a vote.
-	fastVotes    paxos.Tally[struct{}]
-	needsOneVote bool
-	// voted is set if the local acceptor voted through a direct call. The acceptor then reports the
-	// entry as learned when it receives Chosen, in the same input.
-	voted bool
-
+// settleState links an operation to the changes of its key whose outcome is unknown.
+type settleState struct {
 	// erased is the last ballot at which a release sent the tombstone of its entry.
 	erased paxos.Ballot
-
 	// awaited is set while a get waits in its key's queue until the changes up to that ballot are
 	// settled.
 	awaited paxos.Ballot
 	// blockedBy is the lost entry that has blocked a Settle for which this write waited, or nil.
 	blockedBy *paxos.Entry
-
-	// queuedAt is the highest ballot counter when the operation joined its key's queue.
-	queuedAt uint64
-
-	ballot paxos.Ballot
-	// proposedAt is the last ballot at which the operation sent an entry.
-	proposedAt paxos.Ballot
-	// opened and openedAt are the start of the round at ballot, in monotonic and wall-clock time.
-	// The wall clock keeps running while the process is suspended.
-	opened, openedAt int64
-	// awaitsAllPromises reports that the rounds of an erasure inspect only after all reachable
-	// members have replied: see missedSuspicions.
-	awaitsAllPromises bool
-	// tie counts the ties inspected so far, for an entry whose ties are inspected one at a time.
-	tie       int
-	answers   paxos.Tally[paxos.Answer]
-	promises  paxos.Tally[paxos.Promise]
-	inspected paxos.Tally[paxos.TieState]
-	accepts   paxos.Tally[struct{}]
-	plan      decision
-	// survey is nil unless the operation is a survey.
-	survey *surveyState
-	// collects counts the rounds that a collect has run to bring all members to one ballot.
-	collects int
-	// sentBuf backs req.Sent and queueBuf backs the key's queue, which saves allocations: both
-	// rarely have more than one element.
-	sentBuf  [1]paxos.Rev
-	queueBuf [1]*op
 }
 
 // clear resets a finished operation for reuse. Its tallies keep their memory.
 func (o *op) clear() {
-	o.answers.Start(nil, 0)
+	o.read.answers.Start(nil, 0)
 	o.promises.Start(nil, 0)
-	o.inspected.Start(nil, 0)
+	o.inspection.replies.Start(nil, 0)
 	o.accepts.Start(nil, 0)
-	o.fastVotes.Start(nil, 0)
-	answers, promises, inspected, accepts, fastVotes := o.answers, o.promises, o.inspected, o.accepts, o.fastVotes
+	o.fast.votes.Start(nil, 0)
+	answers, promises, inspected, accepts, fastVotes := o.read.answers, o.promises, o.inspection.replies, o.accepts, o.fast.votes
 	*o = op{} // a literal with the tallies would be built on the stack, and copied
-	o.answers, o.promises, o.inspected, o.accepts, o.fastVotes = answers, promises, inspected, accepts, fastVotes
+	o.read.answers, o.promises, o.inspection.replies, o.accepts, o.fast.votes = answers, promises, inspected, accepts, fastVotes
 }
 
 // unanswered lists the members that have not replied to the pending request.
 func (o *op) unanswered() []paxos.NodeID {
 	switch o.phase {
 	case querying:
-		return o.answers.Unanswered()
+		return o.read.answers.Unanswered()
 	case surveying:
-		return o.survey.replies.Unanswered()
+		return o.read.survey.replies.Unanswered()
 	case fastPreparing, fastAccepting, preparing:
 		return o.promises.Unanswered()
 	case inspecting:
-		return o.inspected.Unanswered()
+		return o.inspection.replies.Unanswered()
 	case accepting:
 		return o.accepts.Unanswered()
 	}
@@ -177,12 +221,12 @@ func (p *Proposer) view(o *op) view {
 			own++
 		}
 		if holdsEntry(p.Vote, v.cur.Entry) {
-			judge(p.Vote.Tie, o.tie == 0)
+			judge(p.Vote.Tie, o.inspection.tie == 0)
 		}
 	})
-	o.inspected.Each(func(_ paxos.NodeID, s *paxos.TieState) { judge(*s, true) })
+	o.inspection.replies.Each(func(_ paxos.NodeID, s *paxos.TieState) { judge(*s, true) })
 	v.known = own >= quorum
-	v.erasable = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1))
+	v.erasable = v.cur.Entry.Live() && (gone || v.suspects >= quorum && (o.inspection.tie > 0 || len(suspectableTies(v.cur.Entry)) == 1))
 	return v
 }
 
@@ -217,17 +261,17 @@ func (o *op) promisersWithout(cur *paxos.Entry) []paxos.NodeID {
 func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 	l := p.queues.Items[o.req.Key]
 	if l == nil {
-		l = o.queueBuf[:0]
+		l = o.queue.buf[:0]
 	}
 	if o.req.Kind == paxos.Settle && o.id >= backgroundOp && len(l) > 1 {
 		l = slices.Insert(l, 1, o)
 	} else {
 		l = append(l, o)
 	}
-	o.queuedAt = p.counter.Highest()
+	o.queue.joinedAt = p.counter.Highest()
 	p.queues.Set(o.req.Key, l)
 	if len(l) == 1 {
-		o.ownsKey = true
+		o.queue.ownsKey = true
 		p.prepare(o, out)
 		return
 	}
@@ -240,11 +284,11 @@ func (p *Proposer) enqueue(o *op, out *paxos.Output) {
 // room, so that it does not block operations that need neither. A timer enqueues it again.
 func (p *Proposer) postpone(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
-	if o.permit {
+	if o.contention.permit != noPermit {
 		p.releasePermit(o, out)
 	}
 	others := p.dequeue(o)
-	o.ownsKey = false
+	o.queue.ownsKey = false
 	p.countQueued(o, 1)
 	p.backOff(o, postponed, maxBackoffAttempt, out)
 	if others {
@@ -266,7 +310,7 @@ func (p *Proposer) dequeue(o *op) (others bool) {
 	if i < 0 {
 		return false
 	}
-	if !o.ownsKey {
+	if !o.queue.ownsKey {
 		p.countQueued(o, -1)
 	}
 	switch {
@@ -291,9 +335,9 @@ func (p *Proposer) first(key paxos.Key) *op {
 
 // startFirst starts a round for the head of a key's queue, unless it already owns the key.
 func (p *Proposer) startFirst(key paxos.Key, out *paxos.Output) {
-	if o := p.first(key); o != nil && !o.ownsKey {
+	if o := p.first(key); o != nil && !o.queue.ownsKey {
 		p.countQueued(o, -1)
-		o.ownsKey = true
+		o.queue.ownsKey = true
 		p.prepare(o, out)
 	}
 }
@@ -315,21 +359,21 @@ func (p *Proposer) sorted() []*op {
 // backoff short.
 func (p *Proposer) lose(o *op, out *paxos.Output) {
 	p.cancelRequest(o)
-	o.lostRounds++
-	if o.lostRounds >= 3 && !o.permit && !p.keepsPermit(o.req.Key) {
+	o.contention.lostRounds++
+	if o.contention.lostRounds >= 3 && o.contention.permit == noPermit && !p.keepsPermit(o.req.Key) {
 		p.requestPermit(o, out)
 		return
 	}
-	if o.missed {
-		o.missed = false
+	if o.contention.missed {
+		o.contention.missed = false
 		p.query(o, out)
 		return
 	}
-	if o.lostRounds%2 == 1 && p.hasNoRival(o) { // every second loss still backs off, because two proposers can have a permit
+	if o.contention.lostRounds%2 == 1 && p.hasNoRival(o) { // every second loss still backs off, because two proposers can have a permit
 		p.prepare(o, out)
 		return
 	}
-	p.backOff(o, backingOff, o.lostRounds, out)
+	p.backOff(o, backingOff, o.contention.lostRounds, out)
 }
 
 // hasNoRival reports whether the other writers of a key wait for o: it has the key's permit or its
@@ -337,7 +381,8 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 // Such an operation loses to a single round of a reader or a waiter, or to a stale ballot: a spare
 // sees no ballots during a backoff, and its clock may be slow.
 func (p *Proposer) hasNoRival(o *op) bool {
-	return o.granted || o.req.Kind == paxos.Release || o.req.Kind == paxos.Put && p.hasLockTurn != nil && p.hasLockTurn(o.req.Key)
+	return o.contention.permit == permitGranted || o.req.Kind == paxos.Release ||
+		o.req.Kind == paxos.Put && p.hasLockTurn != nil && p.hasLockTurn(o.req.Key)
 }
 
 // FollowLockTurns sets the function that reports whether a waiter of this node has its turn in the
@@ -371,7 +416,7 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 	}
 	beaten := o.phase.isIdle() || o.phase != querying && o.ballot.Less(x.Entry.Rev) ||
 		o.phase == fastAccepting && o.plan.propose.Prev.Less(x.Entry.Rev) // x is not the entry that the write replaces
-	if o.ownsKey && o.req.Writes() && beaten {
+	if o.queue.ownsKey && o.req.Writes() && beaten {
 		p.query(o, out)
 	}
 }
@@ -381,11 +426,11 @@ func (p *Proposer) Learn(x paxos.Learned, out *paxos.Output) {
 // off: now, or when it loses its round.
 func (p *Proposer) Missed(m paxos.Chosen, out *paxos.Output) {
 	o := p.first(m.Key)
-	if o == nil || !o.ownsKey || !o.req.Writes() || o.phase == querying {
+	if o == nil || !o.queue.ownsKey || !o.req.Writes() || o.phase == querying {
 		return
 	}
-	o.missed = !o.phase.isIdle() && m.Ballot.Less(o.ballot)
-	if !o.missed {
+	o.contention.missed = !o.phase.isIdle() && m.Ballot.Less(o.ballot)
+	if !o.contention.missed {
 		p.query(o, out)
 	}
 }

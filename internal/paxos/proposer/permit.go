@@ -20,15 +20,24 @@ type permit struct {
 	op   uint64
 }
 
+// permitState is how far an operation is in obtaining a permit.
+type permitState uint8
+
+const (
+	noPermit permitState = iota
+	permitRequested
+	permitGranted
+)
+
 // requestPermit requests a permit from the key's coordinator. If there is none, the operation
 // retries without a permit.
 func (p *Proposer) requestPermit(o *op, out *paxos.Output) {
 	coordinator := paxos.Coordinator(o.req.Key, p.reached)
 	if coordinator.IsZero() {
-		p.backOff(o, backingOff, o.lostRounds, out)
+		p.backOff(o, backingOff, o.contention.lostRounds, out)
 		return
 	}
-	o.permit = true
+	o.contention.permit = permitRequested
 	o.phase, o.round = awaitingPermit, p.counter.Draw(p.now)
 	o.resends = 0
 	p.round.Set(o.round, o)
@@ -43,7 +52,7 @@ func (p *Proposer) resendPermit(o *op, t paxos.Timer, out *paxos.Output) {
 	o.resends++
 	if o.resends > 3 || coordinator.IsZero() {
 		p.cancelRequest(o)
-		p.backOff(o, backingOff, o.lostRounds, out)
+		p.backOff(o, backingOff, o.contention.lostRounds, out)
 		return
 	}
 	p.send(paxos.PermitRequest{Key: o.req.Key, Op: uint64(o.id)}, out, coordinator)
@@ -91,14 +100,14 @@ func (p *Proposer) onPermitGrant(from paxos.NodeID, m paxos.PermitGrant, out *pa
 		return // a duplicate
 	}
 	o := p.ops.Items[paxos.OpID(m.Op)]
-	if o == nil || !o.permit || o.req.Key != m.Key {
+	if o == nil || o.contention.permit == noPermit || o.req.Key != m.Key {
 		p.send(paxos.PermitDone(m), out, from)
 		return
 	}
 	if o.req.Kind == paxos.TakePermit {
 		p.keepPermit(o, out)
-	} else if o.phase.isIdle() && o.ownsKey && !o.granted {
-		o.granted, o.lostRounds = true, 0
+	} else if o.phase.isIdle() && o.queue.ownsKey && o.contention.permit == permitRequested {
+		o.contention.permit, o.contention.lostRounds = permitGranted, 0
 		p.cancelRequest(o)
 		p.prepare(o, out)
 	}
@@ -107,7 +116,7 @@ func (p *Proposer) onPermitGrant(from paxos.NodeID, m paxos.PermitGrant, out *pa
 // releasePermit returns an operation's permit to the coordinator, or withdraws its request.
 func (p *Proposer) releasePermit(o *op, out *paxos.Output) {
 	p.sendPermitDone(o.req.Key, o.id, out)
-	o.permit, o.granted = false, false
+	o.contention.permit = noPermit
 }
 
 func (p *Proposer) sendPermitDone(key paxos.Key, id paxos.OpID, out *paxos.Output) {

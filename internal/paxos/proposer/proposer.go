@@ -41,7 +41,7 @@ type Proposer struct {
 	// firstChecks queues the requests whose first timeout has not expired. hopeful queues those
 	// that wait briefly for the cheapest outcome: queries that went to a subset of the members, and
 	// proposals that wait for a fast quorum.
-	firstChecks, hopeful containers.Queue[pendingRequest]
+	firstChecks, hopeful containers.Queue[requestRef]
 	// ended lists the operations that finished in the current input and may still be referenced.
 	// spare has those of earlier inputs, for reuse.
 	ended []*op
@@ -178,7 +178,7 @@ func (p *Proposer) Adopt(cfg *paxos.Config, out *paxos.Output) {
 		}
 		p.cancelRequest(o)
 		switch {
-		case o.ownsKey:
+		case o.queue.ownsKey:
 			p.prepare(o, out)
 		case !slices.Contains(p.queues.Items[o.req.Key], o):
 			p.begin(o, out)
@@ -250,7 +250,7 @@ func (p *Proposer) finish(o *op, r paxos.Result, out *paxos.Output) {
 	if r.Kind == paxos.Indeterminate || r.Sent {
 		defer p.settle(o.req.Key, o.unsettled(), out)
 	}
-	if r.Kind == paxos.Found && !r.Replaced && !o.voted {
+	if r.Kind == paxos.Found && !r.Replaced && !o.fast.votedLocally {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: r.Entry, Found: !r.Mine})
 	}
 	if o.req.Kind == paxos.Settle && r.Kind == paxos.Damaged {
@@ -282,7 +282,7 @@ func (p *Proposer) serve(key paxos.Key, e *paxos.Entry, out *paxos.Output) {
 		r := decide(&o.req, paxos.Ballot{}, view{cur: paxos.Vote{Ballot: o.ballot, Entry: e}, known: true}).result
 		r.Op = o.id
 		out.Results = append(out.Results, r)
-		if !o.ownsKey {
+		if !o.queue.ownsKey {
 			p.countQueued(o, -1)
 		}
 		p.end(o, out)
@@ -301,7 +301,7 @@ func (p *Proposer) end(o *op, out *paxos.Output) {
 	if o.phase == postponed {
 		p.countQueued(o, -1)
 	}
-	if o.permit {
+	if o.contention.permit != noPermit {
 		p.releasePermit(o, out)
 	}
 	o.phase = ended

@@ -19,11 +19,11 @@ func (p *Proposer) expectsFastQuorum() bool {
 }
 
 // isProvisional reports whether the Prepare of the current round has requested provisional votes.
-func (o *op) isProvisional() bool { return o.provisional.Entry != nil }
+func (o *op) isProvisional() bool { return o.fast.provisional.Entry != nil }
 
 // expand restores what a member has omitted from a promise with a provisional vote.
 func (p *Proposer) expand(o *op, m *paxos.Promise) {
-	m.Vote.Provisional = &o.provisional
+	m.Vote.Provisional = &o.fast.provisional
 	if m.Vote.Omitted {
 		m.Vote.Entry, m.Vote.Omitted = o.promises.Of(p.localMember).Vote.Entry, false
 	}
@@ -34,10 +34,10 @@ func (p *Proposer) expand(o *op, m *paxos.Promise) {
 // only if prompt members can still complete the fast quorum.
 func (p *Proposer) awaitFastQuorum(o *op, out *paxos.Output) {
 	switch {
-	case o.fastVotes.Count()+1+p.rtt.promptMembers(o.promises.Replied) < p.cfg.FastQuorum():
+	case o.fast.votes.Count()+1+p.rtt.promptMembers(o.promises.Replied) < p.cfg.FastQuorum():
 		p.leaveFastPath(o, out)
 	case o.promises.Count() == p.cfg.Quorum():
-		p.hopeful.Push(pendingRequest{at: p.monotonic, op: o, round: o.round})
+		p.hopeful.Push(requestRef{at: p.monotonic, op: o, round: o.round})
 	}
 }
 
@@ -76,10 +76,10 @@ func (o *op) provisionalVotes(b paxos.Ballot) (n int) {
 // replied with a provisional vote among them. The Commit is usually in flight, and a round would
 // preempt the writer's next one.
 func (o *op) awaitsCommit() (awaits bool) {
-	if o.req.Kind != paxos.Get || o.requeried || o.answers.Outcome() != paxos.Reached {
+	if o.req.Kind != paxos.Get || o.read.requeried || o.read.answers.Outcome() != paxos.Reached {
 		return false
 	}
-	o.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) { awaits = awaits || a.Vote.Provisional != nil })
+	o.read.answers.Each(func(_ paxos.NodeID, a *paxos.Answer) { awaits = awaits || a.Vote.Provisional != nil })
 	return awaits
 }
 

@@ -8,7 +8,7 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 	if !p.mayRequest(o, querying) {
 		return
 	}
-	o.answers.Start(p.members, p.cfg.Quorum())
+	o.read.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now), AllowsStub: o.allowsStubs()}, p.members
 	few := p.local != nil && p.localMember.IsZero()
 	if p.local != nil {
@@ -16,15 +16,15 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 			if !o.req.CountsLocalValue && !p.mayKeep(o, &a.Vote, 1, querying) {
 				return
 			}
-			o.answers.Yes(p.localMember, a)
+			o.read.answers.Yes(p.localMember, a)
 			to, few = p.others, a.Vote.Own && a.Vote.Provisional == nil
-			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.differs {
+			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.read.differs {
 				q.BallotOnly = true
 			}
 		}
 	}
-	o.choice = 0
-	if few && o.req.Kind == paxos.Get && !o.differs {
+	o.read.choice = 0
+	if few && o.req.Kind == paxos.Get && !o.read.differs {
 		to = p.firstTargets(o, q.Round, to)
 	}
 	p.sendRequest(o, querying, q.Round, to, q, out)
@@ -38,32 +38,32 @@ func (p *Proposer) onAnswer(o *op, from paxos.NodeID, m *paxos.Answer, out *paxo
 		return
 	}
 	if m.Vote.Omitted {
-		own := o.answers.Of(p.localMember)
+		own := o.read.answers.Of(p.localMember)
 		if own == nil || own.Vote.Ballot != m.Vote.Ballot {
-			o.differs = true
+			o.read.differs = true
 			p.query(o, out)
 			return
 		}
 		m.Vote.Entry, m.Vote.Omitted = own.Vote.Entry, false
 	}
-	o.answers.Yes(from, *m)
+	o.read.answers.Yes(from, *m)
 	p.evaluateAnswers(o, out)
 }
 
 // evaluateAnswers continues an operation according to the query replies received so far.
 func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 	if o.req.Kind == paxos.CollectTombstone {
-		if o.answers.Answered() {
+		if o.read.answers.Answered() {
 			p.collect(o, out)
 		}
 		return
 	}
-	switch r, v := read(p.cfg.Quorum(), &o.answers); {
+	switch r, v := read(p.cfg.Quorum(), &o.read.answers); {
 	case (r == undecided || r == readRound) && o.awaitsCommit():
-		o.differs, o.requeried = true, true
+		o.read.differs, o.read.requeried = true, true
 		p.query(o, out)
 	case r == undecided:
-		if o.answers.Outcome() == paxos.Reached {
+		if o.read.answers.Outcome() == paxos.Reached {
 			p.queryRest(o, out)
 		}
 	case o.req.Writes():
@@ -79,7 +79,7 @@ func (p *Proposer) evaluateAnswers(o *op, out *paxos.Output) {
 	case r == readNone && o.req.Kind == paxos.Erase:
 		p.finish(o, paxos.Result{Kind: paxos.Done}, out)
 	case r == readNone:
-		p.finish(o, paxos.Result{Kind: paxos.NotFound, Entry: v.Entry, Floor: floorOf(&o.answers)}, out)
+		p.finish(o, paxos.Result{Kind: paxos.NotFound, Entry: v.Entry, Floor: floorOf(&o.read.answers)}, out)
 	default:
 		p.startRound(o, out)
 	}
@@ -157,12 +157,12 @@ func floorOf(t *paxos.Tally[paxos.Answer]) (f paxos.Ballot) {
 // collect sends Collect if every member stores the tombstone at one ballot. If they differ, it
 // first runs a round to re-accept the latest entry.
 func (p *Proposer) collect(o *op, out *paxos.Output) {
-	at, collectable, finish := collecting(&o.answers)
+	at, collectable, finish := collecting(&o.read.answers)
 	switch {
 	case collectable && p.background.retains != nil && p.background.retains(o.req.Key): // it has replaced the tombstone that the sweep found
 	case collectable:
 		p.send(paxos.Collect{Key: o.req.Key, Ballot: at}, out, p.members...)
-	case finish && o.collects < 3:
+	case finish && o.read.collects < 3:
 		p.startRound(o, out)
 		return
 	}

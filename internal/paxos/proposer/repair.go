@@ -27,7 +27,7 @@ func (p *Proposer) queryNeedsRepair(o *op, found *paxos.Entry) bool {
 	if !o.isRepeatable() {
 		return false
 	}
-	local := o.answers.Of(p.localMember)
+	local := o.read.answers.Of(p.localMember)
 	return local != nil && isStale(local.Vote.Entry, found)
 }
 

@@ -52,7 +52,7 @@ func (p *Proposer) send(m paxos.Body, out *paxos.Output, to ...paxos.NodeID) {
 // startRound starts a round for an operation, immediately if it owns its key and otherwise when it
 // reaches the head of the key's queue.
 func (p *Proposer) startRound(o *op, out *paxos.Output) {
-	if o.ownsKey {
+	if o.queue.ownsKey {
 		p.prepare(o, out)
 	} else {
 		p.enqueue(o, out)
@@ -69,8 +69,8 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 		p.awaitQuorum(o, out)
 		return
 	}
-	if !o.queriedFirst && p.queriesFirst(o) {
-		o.queriedFirst = true
+	if !o.room.queriedFirst && p.queriesFirst(o) {
+		o.room.queriedFirst = true
 		p.query(o, out)
 		return
 	}
@@ -78,8 +78,8 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 		return
 	}
 	o.promises.Start(p.members, p.cfg.Quorum())
-	o.inspected.Start(nil, 0)
-	o.tie, o.provisional, o.needsOneVote = 0, paxos.ProvisionalVote{}, false
+	o.inspection.replies.Start(nil, 0)
+	o.inspection.tie, o.fast.provisional, o.fast.needsOneVote = 0, paxos.ProvisionalVote{}, false
 	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.monotonic, p.now
 	if !p.tryFast(o, out) {
 		p.sendRequest(o, preparing, o.ballot.Counter, p.members, o.plainPrepare(), out)
@@ -119,8 +119,8 @@ func (p *Proposer) onPromiseQuorum(o *op, out *paxos.Output) {
 		}
 		v = p.view(o)
 	}
-	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable && v.cur.Entry != o.provisional.Entry {
-		if o.awaitsAllPromises && p.countReached(o.promises.Unanswered()) > 0 {
+	if v.cur.Entry.Live() && len(v.cur.Entry.Ties) > 0 && !v.erasable && v.cur.Entry != o.fast.provisional.Entry {
+		if o.inspection.awaitsAllPromises && p.countReached(o.promises.Unanswered()) > 0 {
 			return
 		}
 		if s := p.toInspect(o, v); len(s) > 0 {
@@ -152,16 +152,16 @@ func (p *Proposer) toInspect(o *op, v view) []paxos.NodeID {
 func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 	v := p.view(o)
 	if p.missedSuspicions(o, v) {
-		o.awaitsAllPromises = true
+		o.inspection.awaitsAllPromises = true
 		p.prepare(o, out)
 		return
 	}
-	if e := v.cur.Entry; e.Live() && !v.erasable && (o.tie > 0 || v.suspects >= p.cfg.Quorum()) {
-		if ties := suspectableTies(e); o.tie < len(ties) {
+	if e := v.cur.Entry; e.Live() && !v.erasable && (o.inspection.tie > 0 || v.suspects >= p.cfg.Quorum()) {
+		if ties := suspectableTies(e); o.inspection.tie < len(ties) {
 			var promisers []paxos.NodeID
 			o.promises.Each(func(n paxos.NodeID, _ *paxos.Promise) { promisers = append(promisers, n) })
-			o.tie++
-			p.inspect(o, promisers, ties[o.tie-1:o.tie], out)
+			o.inspection.tie++
+			p.inspect(o, promisers, ties[o.inspection.tie-1:o.inspection.tie], out)
 			return
 		}
 	}
@@ -170,7 +170,7 @@ func (p *Proposer) inspectOrDecide(o *op, out *paxos.Output) {
 
 // inspect requests the members' states of ties of the entry that the round found.
 func (p *Proposer) inspect(o *op, who []paxos.NodeID, ties []paxos.Tie, out *paxos.Output) {
-	o.inspected.Start(who, len(who))
+	o.inspection.replies.Start(who, len(who))
 	round := p.counter.Draw(p.now)
 	p.sendRequest(o, inspecting, round, who, paxos.Inspect{Key: o.req.Key, Round: round, Ties: ties}, out)
 }
@@ -210,7 +210,7 @@ func (p *Proposer) apply(o *op, v view, out *paxos.Output) {
 // onChosen announces the entry that a quorum has accepted, and finishes the operation.
 func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 	e := o.plan.propose
-	if o.needsOneVote && o.isProvisional() {
+	if o.fast.needsOneVote && o.isProvisional() {
 		p.send(paxos.Commit{Key: o.req.Key, Ballot: o.ballot, Rev: e.Rev}, out, p.members...)
 	} else {
 		p.send(paxos.Chosen{Key: o.req.Key, Ballot: o.ballot}, out, p.members...)
@@ -219,8 +219,8 @@ func (p *Proposer) onChosen(o *op, out *paxos.Output) {
 		out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: o.req.Key, Entry: e})
 		p.scheduleCollect(o)
 	}
-	if o.req.Kind == paxos.CollectTombstone && o.collects < 3 {
-		o.collects++
+	if o.req.Kind == paxos.CollectTombstone && o.read.collects < 3 {
+		o.read.collects++
 		p.query(o, out) // check whether every member stores it now
 		return
 	}
@@ -273,8 +273,8 @@ func (p *Proposer) onReply(env *paxos.Envelope, out *paxos.Output) {
 		p.onPromise(env, m, out)
 	case paxos.Inspected:
 		if o := p.route(env, m.Round); o != nil && o.phase == inspecting && m.Key == o.req.Key {
-			o.inspected.Yes(env.From, m.Tie)
-			if o.inspected.Answered() {
+			o.inspection.replies.Yes(env.From, m.Tie)
+			if o.inspection.replies.Answered() {
 				p.inspectOrDecide(o, out)
 			}
 		}
@@ -307,7 +307,7 @@ func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Ou
 	case fastAccepting:
 		if o.promises.Yes(env.From, m) {
 			if m.Voted {
-				o.fastVotes.Yes(env.From, struct{}{})
+				o.fast.votes.Yes(env.From, struct{}{})
 			}
 			p.onFastReply(o, out)
 		}
@@ -319,7 +319,7 @@ func (p *Proposer) onPromise(env *paxos.Envelope, m paxos.Promise, out *paxos.Ou
 	case accepting:
 		if m.Voted && o.completesFastQuorum(env.From) {
 			p.onChosen(o, out)
-		} else if !m.Voted && o.needsOneVote { // a fast put reached phase 2 without this member
+		} else if !m.Voted && o.fast.needsOneVote { // a fast put reached phase 2 without this member
 			p.sendMessage(o, out, env.From)
 		}
 	}
@@ -335,7 +335,7 @@ func (p *Proposer) onAccepted(env *paxos.Envelope, m paxos.Accepted, out *paxos.
 		}
 	case o.phase == fastAccepting:
 		if o.promises.Yes(env.From, paxos.Promise{Key: m.Key, Ballot: m.Ballot}) { // a member that voted has promised too
-			o.fastVotes.Yes(env.From, struct{}{})
+			o.fast.votes.Yes(env.From, struct{}{})
 			p.onFastReply(o, out)
 		}
 	case o.phase == accepting:
@@ -383,7 +383,7 @@ func (p *Proposer) onNack(env *paxos.Envelope, m paxos.Nack, out *paxos.Output) 
 		counts := o.accepts.No(env.From)
 		if o.accepts.Outcome() == paxos.Impossible {
 			p.lose(o, out)
-		} else if counts && env.From == p.localMember && o.needsOneVote && o.isProvisional() {
+		} else if counts && env.From == p.localMember && o.fast.needsOneVote && o.isProvisional() {
 			p.sendMessage(o, out, o.unanswered()...) // the provisional voters have not been sent the Accept
 		}
 	}

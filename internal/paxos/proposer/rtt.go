@@ -268,8 +268,8 @@ func (p *Proposer) firstTargets(o *op, round uint64, all []paxos.NodeID) []paxos
 	if len(some) < p.rtt.need || len(some) >= len(all) {
 		return all
 	}
-	o.choice = p.rtt.choice
-	p.hopeful.Push(pendingRequest{at: p.monotonic, op: o, round: round})
+	o.read.choice = p.rtt.choice
+	p.hopeful.Push(requestRef{at: p.monotonic, op: o, round: round})
 	return some
 }
 
@@ -285,11 +285,11 @@ func (x *rttEstimator) rotate(choice int) {
 // queryRest sends the request of a get or a survey to the remaining members, if it went to a
 // subset.
 func (p *Proposer) queryRest(o *op, out *paxos.Output) {
-	if o.choice == 0 {
+	if o.read.choice == 0 {
 		return
 	}
-	p.rtt.rotate(o.choice)
-	o.choice, o.since = 0, p.monotonic // the timeout of the remaining members starts now
+	p.rtt.rotate(o.read.choice)
+	o.read.choice, o.since = 0, p.monotonic // the timeout of the remaining members starts now
 	p.sendMessage(o, out, o.unanswered()...)
 }
 
@@ -338,7 +338,7 @@ func (p *Proposer) TimerDelay(t *paxos.Timer, draw uint64) int64 {
 
 // latencyOf returns the latency of the members whose replies an operation needs.
 func (p *Proposer) latencyOf(o *op) latency {
-	if o.phase == inspecting || o.req.Kind == paxos.CollectTombstone || o.phase == surveying && o.differs {
+	if o.phase == inspecting || o.req.Kind == paxos.CollectTombstone || o.phase == surveying && o.read.differs {
 		return p.rtt.all
 	}
 	return p.rtt.quorum
@@ -347,9 +347,9 @@ func (p *Proposer) latencyOf(o *op) latency {
 // roundTrips is the number of round trips of an operation that needs a query and a full round.
 const roundTrips = 4
 
-// pendingRequest is a queued reference to a request. at is its timeout in Proposer.firstChecks, and
+// requestRef is a queued reference to a request. at is its timeout in Proposer.firstChecks, and
 // the time at which its wait began in Proposer.hopeful.
-type pendingRequest struct {
+type requestRef struct {
 	at    int64
 	op    *op
 	round uint64
@@ -359,7 +359,7 @@ type pendingRequest struct {
 // the queue's order; the caller then arms a timer. Most replies arrive long before the timeout, and
 // an entry is cheaper to discard from a FIFO queue than from the timers.
 func (p *Proposer) scheduleFirstCheck(o *op) bool {
-	q := pendingRequest{at: p.monotonic + p.replyTimeout(p.latencyOf(o)), op: o, round: o.round}
+	q := requestRef{at: p.monotonic + p.replyTimeout(p.latencyOf(o)), op: o, round: o.round}
 	if p.local == nil || oldest(&p.firstChecks) != nil && p.firstChecks.Last().at > q.at {
 		return false
 	}
@@ -369,7 +369,7 @@ func (p *Proposer) scheduleFirstCheck(o *op) bool {
 
 // oldest discards completed requests from the head of a queue and returns the first pending one, or
 // nil. It compares round numbers, which are never reused, although op values are.
-func oldest(asked *containers.Queue[pendingRequest]) *pendingRequest {
+func oldest(asked *containers.Queue[requestRef]) *requestRef {
 	for !asked.Empty() {
 		if q := asked.First(); q.op.round == q.round {
 			return q

@@ -46,7 +46,7 @@ type settlement struct {
 // unsettled returns the highest ballot at which o, or an earlier attempt of it, may have sent a
 // change; zero if none did.
 func (o *op) unsettled() paxos.Ballot {
-	b := paxos.MaxBallot(o.erased, paxos.Ballot{Counter: o.req.Earlier.To})
+	b := paxos.MaxBallot(o.settle.erased, paxos.Ballot{Counter: o.req.Earlier.To})
 	for _, s := range o.req.Sent {
 		b = paxos.MaxBallot(b, s)
 	}
@@ -54,7 +54,7 @@ func (o *op) unsettled() paxos.Ballot {
 }
 
 // sent reports whether o itself has sent a change that may still take effect.
-func (o *op) sent() bool { return len(o.req.Sent) > 0 || !o.erased.IsZero() }
+func (o *op) sent() bool { return len(o.req.Sent) > 0 || !o.settle.erased.IsZero() }
 
 // hasProposed reports whether the entry with a rev is one of this write.
 func (o *op) hasProposed(rev paxos.Rev) bool { return slices.Contains(o.req.Sent, rev) }
@@ -65,7 +65,7 @@ func (o *op) noteSent(b paxos.Ballot) {
 	case o.plan.result.Mine && e.Rev == b:
 		o.req.Sent, o.req.Proposed = append(o.req.Sent, b), e
 	case o.req.Kind == paxos.Release && e.Tombstone && (e.Rev == b || e.Prev == o.req.Rev):
-		o.erased = b
+		o.settle.erased = b
 	}
 }
 
@@ -135,7 +135,7 @@ func (p *Proposer) IsSettling(key paxos.Key) bool {
 func (p *Proposer) awaitSettle(o *op, out *paxos.Output) {
 	p.startSettle(o.req.Key, out)
 	if !o.req.ExpectsWrite() {
-		o.awaited = p.settlements.keys.Items[o.req.Key].upTo
+		o.settle.awaited = p.settlements.keys.Items[o.req.Key].upTo
 	}
 	p.enqueue(o, out)
 }
@@ -149,14 +149,14 @@ func (p *Proposer) onSettled(o *op, out *paxos.Output) {
 	}
 	var gets []*op
 	p.queues.Set(key, slices.DeleteFunc(p.queues.Items[key], func(x *op) bool {
-		ready := !x.awaited.IsZero() && !upTo.Less(x.awaited)
+		ready := !x.settle.awaited.IsZero() && !upTo.Less(x.settle.awaited)
 		if ready {
 			gets = append(gets, x)
 		}
 		return ready
 	}))
 	for _, x := range gets {
-		x.awaited = paxos.Ballot{}
+		x.settle.awaited = paxos.Ballot{}
 		p.countQueued(x, -1)
 		p.query(x, out)
 	}
@@ -172,10 +172,10 @@ func (p *Proposer) onSettleBlocked(o *op, r paxos.Result, out *paxos.Output) {
 	s.keys.Set(key, k)
 	s.blocked = append(s.blocked, key)
 	for _, x := range slices.Clone(p.queues.Items[key]) {
-		if !x.awaited.IsZero() {
+		if !x.settle.awaited.IsZero() {
 			p.finish(x, r, out)
 		} else if x.id < backgroundOp && x.req.Writes() {
-			x.blockedBy = r.Entry
+			x.settle.blockedBy = r.Entry
 		}
 	}
 }
@@ -184,10 +184,10 @@ func (p *Proposer) onSettleBlocked(o *op, r paxos.Result, out *paxos.Output) {
 // blocked Settle, and r reports a state that the unsettled change may still replace.
 func (p *Proposer) withholdUnsettled(o *op, r paxos.Result) paxos.Result {
 	reportsState := (r.Kind == paxos.Found || r.Kind == paxos.NotFound) && !r.Mine
-	if o.blockedBy == nil || !reportsState || o.phase == accepting || !p.IsUnsettled(o.req.Key) {
+	if o.settle.blockedBy == nil || !reportsState || o.phase == accepting || !p.IsUnsettled(o.req.Key) {
 		return r
 	}
-	return paxos.Result{Kind: paxos.Damaged, Entry: o.blockedBy}
+	return paxos.Result{Kind: paxos.Damaged, Entry: o.settle.blockedBy}
 }
 
 // ResumeSettling queues the blocked keys again.

@@ -52,17 +52,17 @@ func (p *Proposer) survey(o *op, out *paxos.Output) {
 	q := *o.req.Survey
 	q.Round, q.WithEntries = p.counter.Draw(p.now), true
 	q.AllowsStubs = o.req.WithoutValue
-	o.survey = &surveyState{unsettled: p.Unsettled(q.Range.Prefix)}
-	o.survey.replies.Start(members, p.cfg.Quorum())
-	o.choice = 0
-	if o.differs {
+	o.read.survey = &surveyState{unsettled: p.Unsettled(q.Range.Prefix)}
+	o.read.survey.replies.Start(members, p.cfg.Quorum())
+	o.read.choice = 0
+	if o.read.differs {
 		p.sendRequest(o, surveying, q.Round, members, q, out)
 		return
 	}
 	first := p.nearestQuorum(members)
 	if len(first) < len(members) {
-		o.choice = p.rtt.choice
-		p.hopeful.Push(pendingRequest{at: p.monotonic, op: o, round: q.Round})
+		o.read.choice = p.rtt.choice
+		p.hopeful.Push(requestRef{at: p.monotonic, op: o, round: q.Round})
 	}
 	withoutEntries := q
 	withoutEntries.WithEntries = false
@@ -97,7 +97,7 @@ func (p *Proposer) nearestQuorum(members []paxos.NodeID) []paxos.NodeID {
 // onSurveyed counts a reply to a survey. If the nearest quorum disagrees on several keys, as after
 // a member has missed writes, the survey is repeated with all members.
 func (p *Proposer) onSurveyed(o *op, from paxos.NodeID, m *paxos.Surveyed, out *paxos.Output) {
-	replies := &o.survey.replies
+	replies := &o.read.survey.replies
 	if isComplete(o.req.Survey, m) {
 		replies.Yes(from, *m)
 	} else {
@@ -112,9 +112,9 @@ func (p *Proposer) onSurveyed(o *op, from paxos.NodeID, m *paxos.Surveyed, out *
 		switch {
 		case disputed <= maxDisputed || replies.Answered():
 			p.finishSurvey(o, findings, out)
-		case !o.differs:
-			o.differs = true
-			p.rtt.rotate(o.choice)
+		case !o.read.differs:
+			o.read.differs = true
+			p.rtt.rotate(o.read.choice)
 			p.survey(o, out)
 		}
 	}
@@ -130,14 +130,14 @@ func isComplete(q *paxos.Survey, m *paxos.Surveyed) bool {
 
 // isSurveyOver reports whether a survey whose replies are late should end instead of being resent.
 func (p *Proposer) isSurveyOver(o *op) bool {
-	return o.survey.replies.Outcome() == paxos.Reached || o.resends >= maxSurveyResends ||
+	return o.read.survey.replies.Outcome() == paxos.Reached || o.resends >= maxSurveyResends ||
 		len(p.surveyMembers()) < p.cfg.Quorum()
 }
 
 // endLateSurvey ends a survey with the findings of the replies so far, if those are a quorum.
 func (p *Proposer) endLateSurvey(o *op, out *paxos.Output) {
 	var findings *paxos.Findings
-	if o.survey.replies.Outcome() == paxos.Reached {
+	if o.read.survey.replies.Outcome() == paxos.Reached {
 		findings, _ = p.evaluateSurvey(o)
 	}
 	p.finishSurvey(o, findings, out)
@@ -147,7 +147,7 @@ func (p *Proposer) endLateSurvey(o *op, out *paxos.Output) {
 // entries after a dispute, because it may have missed them, and would serve their predecessors to
 // stale reads.
 func (p *Proposer) finishSurvey(o *op, findings *paxos.Findings, out *paxos.Output) {
-	if findings != nil && (o.req.Learns || o.differs && !p.localMember.IsZero()) {
+	if findings != nil && (o.req.Learns || o.read.differs && !p.localMember.IsZero()) {
 		for i, r := range findings.Results {
 			if r.Kind == paxos.Found {
 				out.Learned = append(out.Learned, paxos.Learned{Cluster: p.cfg.Cluster, Key: findings.Keys[i], Entry: r.Entry, Found: true})

@@ -96,7 +96,7 @@ func lineageAfter(cur *paxos.Entry) *paxos.Lineage {
 // later.
 func (p *Proposer) failOutdated(o *op, e *paxos.Entry, out *paxos.Output) {
 	rest := slices.DeleteFunc(p.queues.Items[o.req.Key], func(x *op) bool {
-		if x.queuedAt >= o.ballot.Counter || !x.req.Swaps() || x.req.IsRetry() || x.req.Rev == e.Rev || !x.mayReturn(e) {
+		if x.queue.joinedAt >= o.ballot.Counter || !x.req.Swaps() || x.req.IsRetry() || x.req.Rev == e.Rev || !x.mayReturn(e) {
 			return false
 		}
 		out.Results = append(out.Results, paxos.Result{Op: x.id, Kind: paxos.Found, Entry: e})

@@ -62,7 +62,7 @@ func (p *Proposer) onQueryTimeout(o *op, t paxos.Timer, out *paxos.Output) {
 	switch {
 	case p.mustAbandon(o):
 		p.abandon(o, out)
-	case o.req.Kind != paxos.CollectTombstone && o.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
+	case o.req.Kind != paxos.CollectTombstone && o.read.answers.Outcome() == paxos.Reached && !p.awaitsMoreAnswers(o):
 		p.startRound(o, out) // a quorum replied and disagrees
 	default:
 		p.resend(o, t, out)

@@ -160,7 +160,7 @@ func (p *Proposer) endShare(o *op) {
 }
 
 func (o *op) discardReplies() {
-	o.answers.Start(nil, 0)
+	o.read.answers.Start(nil, 0)
 	o.promises.Start(nil, 0)
 }
 
