@@ -27,13 +27,13 @@ func newDriver(cfg *paxos.Config, r paxos.Request) *driver {
 func startDriver(cfg *paxos.Config, self paxos.NodeID, counter uint64, r paxos.Request, fast bool) *driver {
 	c := new(paxos.Counter)
 	c.Observe(paxos.Ballot{Counter: counter})
-	d := &driver{p: proposer.NewProposer(self, c), counter: c, self: self, cfg: cfg, req: r, fast: fast}
-	d.p.PutFast(func(*paxos.Request) bool { return fast })
+	p := proposer.NewProposer(self, c, localNode{fast}, paxos.Timing{Suspicion: paxos.MaxSuspicion})
+	d := &driver{p: p, counter: c, self: self, cfg: cfg, req: r, fast: fast}
 	d.p.AllowProvisional(true)
-	d.p.FollowSurveySupport(func(string) bool { return true })
 	d.p.SetUp(cfg.Acceptors())
 	d.p.Adopt(cfg, &d.out)
 	d.p.Start(1, r, &d.out)
+	d.armFirstTimeouts()
 	return d
 }
 
@@ -85,6 +85,15 @@ func (d *driver) deliver(from int, m paxos.Body) {
 func (d *driver) receive(from paxos.NodeID, m paxos.Body) {
 	d.p.Step(paxos.Envelope{From: from, To: d.self, Cluster: d.cfg.Cluster, Epoch: d.cfg.Epoch,
 		Body: m}, &d.out)
+	d.armFirstTimeouts()
+}
+
+// armFirstTimeouts appends the first timeout of a new request to the timers in the output. The
+// proposer queues it instead, and it is due at once because the driver's delays are zero.
+func (d *driver) armFirstTimeouts() {
+	for t, isDue := d.p.Overdue(); isDue; t, isDue = d.p.Overdue() {
+		d.out.Timers = append(d.out.Timers, t)
+	}
 }
 
 // sendNoise sends the proposer of ballot b messages that it must ignore: replies of other epochs
@@ -104,6 +113,7 @@ func (d *driver) sendNoise(b int) {
 		for _, m := range bodies {
 			e.From, e.Body = from, m
 			d.p.Step(e, &d.out)
+			d.armFirstTimeouts()
 		}
 	}
 	mine, theirs := answers(ballot(b), asked.Round), answers(paxos.Ballot{Counter: ballot(b).Counter, Proposer: proposerID(0)}, asked.Round+1)
@@ -126,6 +136,7 @@ func (d *driver) sendNoise(b int) {
 func (d *driver) expire() {
 	if n := len(d.out.Timers); n > 0 {
 		d.p.Fire(d.out.Timers[n-1], &d.out)
+		d.armFirstTimeouts()
 	}
 }
 

@@ -9,7 +9,7 @@ var fullNodes = []fault{
 		one("capacity.go", "if o.req.IsRetry() {", "if len(o.req.Sent) > 0 {"),
 		own("TestRetryIsNeverRefused"), "a retry was refused"},
 	{"a fast path that ignores the room",
-		one("fast.go", "p.admit(o, v.cur.Entry) != capacity.Admit", "p.admit(o, v.cur.Entry) == capacity.Delay"),
+		one("fast.go", "case verdict != capacity.Admit:", "case verdict == capacity.Delay:"),
 		own("TestSwapBeyondTheRoomIsRefused"), "a swap has grown the data"},
 	{"writes in flight that do not count",
 		one("headroom.go", "case inFlight > room/inFlightDivisor:", "case inFlight < 0:"),

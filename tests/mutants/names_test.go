@@ -24,7 +24,7 @@ var names = []fault{
 		one("retention.go", "slices.DeleteFunc(n.Acceptor.Tombstones(limit), n.retains)", "n.Acceptor.Tombstones(limit)"),
 		own("TestRetainedTombstoneIsQuietAndThenCollected"), "a retained tombstone causes messages"},
 	{"a retained tombstone that the collect of an earlier one deletes",
-		one("read.go", "p.background.retains != nil && ", "false && "),
+		one("read.go", "p.local.Retains(o.req.Key)", "false"),
 		own("TestCollectOfEarlierTombstoneKeepsRetainedOne"), didNotReturn},
 	{"a retention that follows the wall clock",
 		one("retention.go", "n.clock.monotonic-t.at <", "n.clock.now-int64(e.Rev.Counter/paxos.Micro) <"),

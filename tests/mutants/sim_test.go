@@ -76,7 +76,7 @@ var simulated = []fault{
 		one("replica.go", "return n.hasQuorum && ", "return n.Member.Config().Has(n.self) && "),
 		seeds("seats"), "seed "},
 	{"an own answer counted twice",
-		one("read.go", "			o.read.answers.Yes(p.localMember, a)\n", "			o.read.answers.Yes(p.localMember, a)\n			o.read.answers.Yes(p.others[0], a)\n"),
+		one("read.go", "		o.read.answers.Yes(p.localMember, a)\n", "		o.read.answers.Yes(p.localMember, a)\n		o.read.answers.Yes(p.others[0], a)\n"),
 		seeds("rounds"), "seed "},
 	{"a get that asks nobody else where the first answers do not agree",
 		one("read.go", "			p.queryRest(o, out)\n", ""),

@@ -3,7 +3,7 @@ package mutants
 // stalled are mutants of the rules for a node whose disk hangs.
 var stalled = []fault{
 	{"a stalled node that starts fast puts",
-		one("node.go", "if n.stall.active { // a fast put", "if false { // a fast put"),
+		one("fast.go", "case p.local.Stalled():", "case false:"),
 		own("TestStalledNodeServesThroughOtherMembers"), "Error Trace"},
 	{"a stalled node that keeps waiting for the local promise",
 		one("stall.go", "	n.runVolatile(out, n.proposer.BypassLocal)\n", ""),

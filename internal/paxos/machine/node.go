@@ -105,27 +105,8 @@ func (n *Node) Continue(now int64, id paxos.NodeID, out *paxos.Output) {
 
 // startProposer creates the proposer for an incarnation.
 func (n *Node) startProposer(id paxos.NodeID) {
-	n.proposer = proposer.NewProposer(id, &n.counter)
-	n.proposer.Join(localAcceptor{n}, n.timing)
+	n.proposer = proposer.NewProposer(id, &n.counter, localNode{localAcceptor{n}}, n.timing)
 	n.proposer.SetTime(n.clock.now, n.clock.monotonic)
-	n.proposer.FollowRetention(n.retains)
-	n.proposer.FollowSurveySupport(n.servesSurveys)
-	n.proposer.FollowOutlook(n.Member.Outlook())
-	n.proposer.FollowStubSupport(n.servesStubs)
-	n.proposer.FollowLocalEntries(n.Acceptor.Entry)
-	n.proposer.FollowOlderNodes(n.findOlderNode)
-	n.proposer.FollowLockTurns(func(key paxos.Key) bool { return n.observer != nil && n.observer.HasTurn(key) })
-	// The fast path needs a quorum. Without one, an ordinary round fails before it proposes
-	// anything, so the caller gets a definite result.
-	n.proposer.PutFast(func(r *paxos.Request) bool {
-		if n.stall.active { // a fast put waits for the local acceptor
-			return false
-		}
-		if !n.hasRoomFor(r) { // and it needs its vote
-			return false
-		}
-		return n.hasQuorum && (!n.Acceptor.HasLiveEntry(n.clock.now, r.Key) || (r.Kind == paxos.Release || r.Swaps()) && n.Acceptor.Entry(r.Key).Covers(r.Rev))
-	})
 }
 
 // ProposerID returns the identity of this incarnation, which the proposer uses in ballots and

@@ -28,7 +28,7 @@ func TestRetriedPutReacceptsOlderEntryBeforeReturningIt(t *testing.T) {
 
 // If no member is reachable when a permit request is repeated, the rounds continue without permits.
 func TestRoundsContinueWithoutCoordinator(t *testing.T) {
-	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
+	p := newTestProposer(paxos.NodeID{Name: "a", Incarnation: 1})
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
 	var out paxos.Output
 	o := &op{id: 1, req: paxos.Request{Kind: paxos.Put, Key: "k"}, contention: contentionState{lostRounds: 3}}
@@ -45,7 +45,7 @@ func TestRoundsContinueWithoutCoordinator(t *testing.T) {
 
 // A tombstone is collected even if the key's coordinator does not store it.
 func TestCollectsTombstoneUnknownToCoordinator(t *testing.T) {
-	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 1}, new(paxos.Counter))
+	p := newTestProposer(paxos.NodeID{Name: "a", Incarnation: 1})
 	p.SetUp([]paxos.NodeID{{Name: "b", Incarnation: 1}})
 	var out paxos.Output
 	p.collectLater("k", &out)
@@ -100,15 +100,6 @@ func TestErasuresEndTogetherInANewEpoch(t *testing.T) {
 	require.Empty(t, p.round.Items, "questions of operations that have ended")
 }
 
-// proposerOfThree is the proposer of the first of three members, which are all connected.
-func proposerOfThree() ([]paxos.NodeID, paxos.Config, *Proposer) {
-	ns := []paxos.NodeID{{Name: "a", Incarnation: 1}, {Name: "b", Incarnation: 1}, {Name: "c", Incarnation: 1}}
-	p, cfg := NewProposer(ns[0], new(paxos.Counter)), paxos.NewConfig(1, 3, ns)
-	p.SetUp(ns)
-	p.Adopt(&cfg, &paxos.Output{})
-	return ns, cfg, p
-}
-
 // A put behind one that ends with its cluster begins in the next cluster, once.
 func TestQueuedPutStartsOnceInNextCluster(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
@@ -151,7 +142,7 @@ func TestCollectsDoNotHoldUpErasures(t *testing.T) {
 func TestRepliesToEarlierIncarnationAreDropped(t *testing.T) {
 	cfg := &paxos.Config{Cluster: 1, Epoch: 1, Size: 3,
 		Seats: []paxos.Seat{{Node: paxos.NodeID{Name: "a", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "b", Incarnation: 1}, Since: 1}, {Node: paxos.NodeID{Name: "c", Incarnation: 1}, Since: 1}}}
-	p := NewProposer(paxos.NodeID{Name: "a", Incarnation: 5}, new(paxos.Counter))
+	p := newTestProposer(paxos.NodeID{Name: "a", Incarnation: 5})
 	var out paxos.Output
 	p.Adopt(cfg, &out)
 	p.Start(1, paxos.Request{Kind: paxos.Get, Key: "k"}, &out)
@@ -187,7 +178,6 @@ func TestReleaseCompletesUnfinishedPutFirst(t *testing.T) {
 // A request that needs a quorum does not wait for a distant member, however often it is resent.
 func TestResendDelayIgnoresDistantMember(t *testing.T) {
 	ns, _, p := proposerOfThree()
-	p.Join(silent{}, paxos.DefaultTiming)
 	for i := range p.rtt.members {
 		if m := &p.rtt.members[i]; m.id == ns[2] {
 			m.measured, m.mean = true, 1000*paxos.Micro
@@ -199,17 +189,6 @@ func TestResendDelayIgnoresDistantMember(t *testing.T) {
 	require.Less(t, p.TimerDelay(&again, 0), int64(200))
 	require.Greater(t, p.ReplyTimeout(), int64(1000))
 }
-
-// silent is the acceptor of a node that answers no call.
-type silent struct{}
-
-func (silent) Promise(paxos.Key, paxos.Ballot, *paxos.Output) (paxos.Promise, bool) {
-	return paxos.Promise{}, false
-}
-func (silent) Vote(paxos.Accept, *paxos.Output) bool { return false }
-func (silent) Read(paxos.Query) (paxos.Answer, bool) { return paxos.Answer{}, false }
-func (silent) IsFinal(paxos.Key) bool                { return false }
-func (silent) Gone(paxos.Tie)                        {}
 
 // An operation that waits for connections gives back the permit that it has.
 func TestPostponedOperationReleasesItsPermit(t *testing.T) {
@@ -223,9 +202,12 @@ func TestPostponedOperationReleasesItsPermit(t *testing.T) {
 	o := p.ops.Items[1]
 	o.contention.permit = permitGranted
 	p.SetUp(ns[:1])
-	resend := out.Timers[0]
+	p.SetTime(p.NextCheck(), p.NextCheck())
+	resend, isDue := p.Overdue()
+	require.True(t, isDue)
 	out.Reset()
 	p.Fire(resend, &out)
+	require.Equal(t, postponed, o.phase)
 	require.False(t, o.queue.ownsKey)
 	require.Equal(t, paxos.PermitDone{Key: key, Op: 1}, out.Messages[0].Body)
 }
@@ -234,7 +216,6 @@ func TestPostponedOperationReleasesItsPermit(t *testing.T) {
 // node.
 func TestOverlappingRequestsLeaveNothingBehind(t *testing.T) {
 	ns, cfg, p := proposerOfThree()
-	p.Join(silent{}, paxos.DefaultTiming)
 	var out paxos.Output
 	for i := range paxos.OpID(20_000) {
 		p.SetTime(int64(i), int64(i))

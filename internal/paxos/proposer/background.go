@@ -17,13 +17,7 @@ type backgroundOps struct {
 	erasing, collecting, reading, reaccepting backgroundQueue
 	// next is the last ID assigned. Background IDs have the top bit set; callers' IDs do not.
 	next paxos.OpID
-	// retains is nil until FollowRetention is called.
-	retains func(paxos.Key) bool
 }
-
-// FollowRetention sets the function that reports whether the local acceptor stores a tombstone that
-// must not be collected yet.
-func (p *Proposer) FollowRetention(retains func(paxos.Key) bool) { p.background.retains = retains }
 
 // backgroundQueue deduplicates and counts the background operations of one kind.
 type backgroundQueue struct {

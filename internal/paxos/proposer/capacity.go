@@ -18,22 +18,16 @@ const (
 
 // admission is the state of those checks.
 type admission struct {
-	// outlook is nil until FollowOutlook is called.
+	// outlook is what a quorum can still store. The node keeps it current.
 	outlook *capacity.Outlook
 	// inFlight is the sum of roomState.demand.
 	inFlight capacity.InFlight
 }
 
-// FollowOutlook sets where the proposer reads what a quorum can still store.
-func (p *Proposer) FollowOutlook(outlook *capacity.Outlook) { p.admission.outlook = outlook }
-
 // checkRoom decides whether o may propose a change. A retry always may, because its earlier entry
 // can still be chosen.
 func (p *Proposer) checkRoom(o *op, c capacity.Change) (capacity.Demand, capacity.Verdict) {
 	outlook, class := p.admission.outlook, o.req.Class
-	if outlook == nil {
-		return capacity.Demand{}, capacity.Admit
-	}
 	if o.req.IsRetry() {
 		class = paxos.ClassRelease
 	}
@@ -109,7 +103,7 @@ func (p *Proposer) RoomWait(id paxos.OpID) capacity.Wait {
 // there is no room. The promises of its round would stay in the records, and take room themselves.
 func (p *Proposer) queriesFirst(o *op) bool {
 	outlook := p.admission.outlook
-	if outlook == nil || !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
+	if !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
 		return false
 	}
 	return outlook.Now[paxos.ClassData] == 0 || o.room.wait != capacity.NoWait || lacksRoom(p.checkNewKey(o))

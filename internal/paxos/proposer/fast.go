@@ -20,42 +20,93 @@ import (
 //
 // The entry is chosen once a fast quorum has voted, of which the local acceptor votes last. With
 // four or more members, the other votes are provisional: see provisional.go.
+//
+// allowsFastPath decides whether a round starts on this path. The local promise may arrive later,
+// and justifiesFastEntry then decides whether the round stays on it.
 
-// PutFast enables the fast path for the requests that may allows. The node supplies may because it
-// can read its acceptor: a fast put on a key with a live entry would be wasted.
-func (p *Proposer) PutFast(may func(*paxos.Request) bool) { p.mayPutFast = may }
+// allowsFastPath reports whether the new round of o starts on the fast path. It has no effect.
+func (p *Proposer) allowsFastPath(o *op) bool {
+	r := &o.req
+	switch {
+	case !r.ExpectsWrite(), r.Kind == paxos.Settle:
+		// Such a round usually re-accepts an entry, and only a new entry can be proposed fast.
+		return false
+	case o.needsValue:
+		// The local promise may have a stub instead of the value that the decision needs.
+		return false
+	case r.Class == paxos.ClassRestore:
+		// The members may lack the room to write a provisional vote and then a vote.
+		return false
+	case r.IsRetry():
+		// Only the promises of a quorum show whether the write's earlier entry was chosen.
+		return false
+	case o.fast.tried:
+		// The fast proposal has failed, and another from the same local state would fail too.
+		return false
+	case p.localMember.IsZero():
+		// A spare has no acceptor from whose state the entry could follow.
+		return false
+	case !p.expectsFastQuorum():
+		// An ordinary round would finish sooner.
+		return false
+	case p.local.Stalled():
+		// A fast proposal waits for the promise of the local acceptor.
+		return false
+	case !p.local.HasRoomFor(r):
+		// A fast quorum includes the vote of the local acceptor.
+		return false
+	case !p.local.HasQuorum():
+		// An ordinary round fails before it proposes anything, so its result is definite.
+		return false
+	case p.local.HasLiveEntry(r.Key):
+		// The entry stays, and there is nothing to propose, unless the request names it.
+		return (r.Kind == paxos.Release || r.Swaps()) && p.local.Entry(r.Key).Covers(r.Rev)
+	}
+	return true
+}
 
-// tryFast starts the new round on the fast path, and reports whether that was allowed. An operation
-// sends at most one fast proposal.
-func (p *Proposer) tryFast(o *op, out *paxos.Output) bool {
-	if o.req.Kind == paxos.Settle || o.needsValue {
-		return false
-	}
-	if o.req.Class == paxos.ClassRestore { // the members may lack the room to write a provisional vote and then a vote
-		return false
-	}
-	if !o.req.ExpectsWrite() || o.req.IsRetry() || o.fast.tried || p.localMember.IsZero() || !p.expectsFastQuorum() || p.mayPutFast == nil || !p.mayPutFast(&o.req) {
-		return false
-	}
+// prepareFast starts the new round of o with the promise of the local acceptor alone.
+func (p *Proposer) prepareFast(o *op, out *paxos.Output) {
 	o.fast.rev = o.ballot
-	if p.cfg.Quorum() > 2 {
+	if p.cfg.Quorum() > 2 { // the rev of a provisional proposal is below the round's ballot
 		o.ballot.Counter = p.counter.Draw(p.now)
 	}
-	if o.req.Window.Expired(o.ballot) {
-		return false
+	if o.req.Window.Expired(o.ballot) { // no entry may be created at this ballot
+		p.sendPrepare(o, p.members, out)
+		return
 	}
-	if p.local != nil {
-		if m, ok := p.local.Promise(o.req.Key, o.ballot, out); ok {
-			o.promises.Yes(p.localMember, m)
-			p.sendEntry(o, out)
-			return true
-		}
+	if m, ok := p.local.Promise(o.req.Key, o.ballot, out); ok {
+		o.promises.Yes(p.localMember, m)
+		p.sendEntry(o, out)
+		return
 	}
 	p.forgetRound(o)
 	o.phase, o.round = fastPreparing, o.ballot.Counter
 	p.round.Set(o.round, o)
 	// No timer is needed, because the local acceptor loses no message that needs no value.
 	p.send(paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, AllowsStub: true}, out, p.localMember)
+}
+
+// plansFastEntry reports whether the plan of o creates a new entry at the rev of its fast proposal.
+func (o *op) plansFastEntry() bool { return o.plan.propose != nil && o.plan.propose.Rev == o.fast.rev }
+
+// justifiesFastEntry reports whether the local promise, which v summarizes, is enough to send the
+// planned entry. verdict is that of the entry's admission. It has no effect.
+func (p *Proposer) justifiesFastEntry(o *op, v view, verdict capacity.Verdict) bool {
+	switch {
+	case !o.plansFastEntry():
+		// A result, or an entry to re-accept, needs the promises of a quorum.
+		return false
+	case verdict != capacity.Admit:
+		// So does a refusal, because a put must still return an existing value.
+		return false
+	case o.promises.Of(p.localMember).Vote.Provisional != nil:
+		// The entry of that vote may be chosen, so the local acceptor would not vote for this one.
+		return false
+	case !v.cur.Ballot.Less(o.fast.rev):
+		// The local acceptor would not vote for an entry whose rev is not above its last vote.
+		return false
+	}
 	return true
 }
 
@@ -70,11 +121,13 @@ func (p *Proposer) sendEntry(o *op, out *paxos.Output) {
 	v.erasable = v.erasable || suspects
 	o.plan = decide(&o.req, o.fast.rev, v)
 	e := o.plan.propose
+	verdict := capacity.Admit
+	if o.plansFastEntry() { // the entry is in flight from here on, even in an ordinary round
+		verdict = p.admit(o, v.cur.Entry)
+	}
 	switch {
-	case e == nil || e.Rev != o.fast.rev, // anything but a new entry needs the promises of a quorum
-		p.admit(o, v.cur.Entry) != capacity.Admit,                                            // so does a refusal
-		o.promises.Of(p.localMember).Vote.Provisional != nil, !v.cur.Ballot.Less(o.fast.rev): // the local acceptor would not vote for it either
-		p.sendRequest(o, preparing, o.ballot.Counter, p.others, o.plainPrepare(), out)
+	case !p.justifiesFastEntry(o, v, verdict):
+		p.sendPrepare(o, p.others, out)
 		return
 	case !e.RaisesToken():
 		p.counter.Observe(e.After)
@@ -164,7 +217,7 @@ func (p *Proposer) completeFastQuorum(o *op, out *paxos.Output) {
 	if q, ok := o.message.(paxos.Prepare); ok && q.Suspects && !m.Entry.Tombstone {
 		p.send(m, out, o.promises.Unanswered()...)
 	}
-	if o.promises.Count() == p.cfg.FastQuorum() && p.local != nil && p.local.Vote(m, out) {
+	if o.promises.Count() == p.cfg.FastQuorum() && p.local.Vote(m, out) {
 		o.fast.votedLocally = true
 		o.accepts.Yes(p.localMember, struct{}{})
 		p.onChosen(o, out)

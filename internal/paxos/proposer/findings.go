@@ -30,7 +30,7 @@ func (p *Proposer) evaluateSurvey(o *op) (f *paxos.Findings, disputed int) {
 			votes = append(votes, readers[r].take(key))
 		}
 		result, isDisputed := readVotes(p.cfg.Quorum(), votes)
-		if isDisputed && (p.local == nil || !p.local.IsFinal(key)) {
+		if isDisputed && !p.local.IsFinal(key) {
 			disputed++
 		}
 		if q.IsRange() { // a member that omits a key reports no floor

@@ -105,17 +105,8 @@ func (o *op) keepsPermanent(cur *paxos.Entry, d decision) bool {
 // isPermanentFor reports whether r must treat the live entry that it names as permanent.
 func isPermanentFor(r *paxos.Request, e *paxos.Entry) bool { return len(e.Ties) == 0 || r.Permanent }
 
-// FollowOlderNodes sets the function that returns the name of a connected node that is not known to
-// have a capability, or "".
-func (p *Proposer) FollowOlderNodes(find func(paxos.Capability) string) { p.findOlderNode = find }
-
 // olderNode returns the name of a connected node that no member asks for values, or "".
-func (p *Proposer) olderNode() string {
-	if p.findOlderNode == nil {
-		return ""
-	}
-	return p.findOlderNode(paxos.CapDamage)
-}
+func (p *Proposer) olderNode() string { return p.local.FindOlderNode(paxos.CapDamage) }
 
 // maxReaccepts is the number of running Reaccept operations from which MayReaccept is false.
 const maxReaccepts = 32

@@ -382,12 +382,8 @@ func (p *Proposer) lose(o *op, out *paxos.Output) {
 // sees no ballots during a backoff, and its clock may be slow.
 func (p *Proposer) hasNoRival(o *op) bool {
 	return o.contention.permit == permitGranted || o.req.Kind == paxos.Release ||
-		o.req.Kind == paxos.Put && p.hasLockTurn != nil && p.hasLockTurn(o.req.Key)
+		o.req.Kind == paxos.Put && p.local.HasLockTurn(o.req.Key)
 }
-
-// FollowLockTurns sets the function that reports whether a waiter of this node has its turn in the
-// lock queue of a key.
-func (p *Proposer) FollowLockTurns(has func(paxos.Key) bool) { p.hasLockTurn = has }
 
 // backOff puts an operation into a phase that a backoff timer ends, and arms that timer.
 func (p *Proposer) backOff(o *op, ph phase, attempt int, out *paxos.Output) {

@@ -60,28 +60,31 @@ type Proposer struct {
 	keptPermits containers.Map[paxos.Key, paxos.OpID]
 	delays      paxos.Delays
 	// suspicion is the suspicion window in milliseconds: see paxos.Timing.Suspicion.
-	suspicion   int64
-	mayPutFast  func(*paxos.Request) bool
-	hasLockTurn func(paxos.Key) bool
-	// servesSurveys is set by FollowSurveySupport.
-	servesSurveys func(member string) bool
-	// servesStubs is set by FollowStubSupport. inlineBytes is as in paxos.Timing.
-	servesStubs func(member string) bool
+	suspicion int64
+	// inlineBytes is as in paxos.Timing.
 	inlineBytes int
-	// findOlderNode is set by FollowOlderNodes.
-	findOlderNode func(paxos.Capability) string
 	// allowsProvisional is set by AllowProvisional.
 	allowsProvisional bool
-	// local is nil until Join is called.
-	local LocalAcceptor
+	local             LocalNode
 }
 
-// NewProposer returns the proposer for the node incarnation id. All roles of a node share one
-// counter.
-func NewProposer(id paxos.NodeID, counter *paxos.Counter) *Proposer {
-	return &Proposer{id: id, counter: counter, cfg: &paxos.Config{}, suspicion: paxos.MaxSuspicion,
-		permits:    make(map[paxos.Key]*permits),
-		background: backgroundOps{next: backgroundOp}}
+// NewProposer returns the proposer for the incarnation id of the node local. All roles of a node
+// share one counter.
+func NewProposer(id paxos.NodeID, counter *paxos.Counter, local LocalNode, t paxos.Timing) *Proposer {
+	return &Proposer{
+		id:          id,
+		counter:     counter,
+		local:       local,
+		cfg:         &paxos.Config{},
+		rtt:         rttEstimator{minSlack: t.Delays.RelayAfter, minPatience: t.Delays.Rest},
+		permits:     make(map[paxos.Key]*permits),
+		background:  backgroundOps{next: backgroundOp},
+		admission:   admission{outlook: local.Outlook()},
+		values:      newValueBudgets(t.FoundBytes),
+		delays:      t.Delays,
+		suspicion:   t.Suspicion,
+		inlineBytes: t.InlineBytes,
+	}
 }
 
 // Active returns the number of callers' operations that are neither postponed nor queued behind
@@ -319,29 +322,6 @@ func (p *Proposer) reuse() {
 	if cap(p.ended) > 2*containers.MinCapacity {
 		p.ended = nil
 	}
-}
-
-// LocalAcceptor is the acceptor on the proposer's node. The proposer calls it directly, which is
-// cheaper than a request and a reply. If the reply must wait for a disk write, or the two roles are
-// in different epochs, a method returns false and the proposer sends a message instead.
-type LocalAcceptor interface {
-	// Promise, Vote and Read are the equivalents of Prepare, Accept and Query. A promise may have
-	// a stub.
-	Promise(key paxos.Key, b paxos.Ballot, out *paxos.Output) (paxos.Promise, bool)
-	Vote(m paxos.Accept, out *paxos.Output) bool
-	Read(q paxos.Query) (paxos.Answer, bool)
-	// IsFinal reports whether the acceptor stores a permanent entry of a key that is known to be
-	// chosen.
-	IsFinal(paxos.Key) bool
-	// Gone marks a tie to a key as gone.
-	Gone(paxos.Tie)
-}
-
-// Join connects the proposer to its node's acceptor and sets its timing.
-func (p *Proposer) Join(local LocalAcceptor, t paxos.Timing) {
-	p.local, p.delays, p.suspicion, p.rtt.minSlack = local, t.Delays, t.Suspicion, t.Delays.RelayAfter
-	p.rtt.minPatience, p.inlineBytes = t.Delays.Rest, t.InlineBytes
-	p.values.setLimit(t.FoundBytes)
 }
 
 // SetTime starts an input. now is in milliseconds since 1970 UTC, and monotonic in milliseconds on

@@ -10,17 +10,15 @@ func (p *Proposer) query(o *op, out *paxos.Output) {
 	}
 	o.read.answers.Start(p.members, p.cfg.Quorum())
 	q, to := paxos.Query{Key: o.req.Key, Round: p.counter.Draw(p.now), AllowsStub: o.allowsStubs()}, p.members
-	few := p.local != nil && p.localMember.IsZero()
-	if p.local != nil {
-		if a, ok := p.local.Read(q); ok {
-			if !o.req.CountsLocalValue && !p.mayKeep(o, &a.Vote, 1, querying) {
-				return
-			}
-			o.read.answers.Yes(p.localMember, a)
-			to, few = p.others, a.Vote.Own && a.Vote.Provisional == nil
-			if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.read.differs {
-				q.BallotOnly = true
-			}
+	few := p.localMember.IsZero()
+	if a, ok := p.local.Read(q); ok {
+		if !o.req.CountsLocalValue && !p.mayKeep(o, &a.Vote, 1, querying) {
+			return
+		}
+		o.read.answers.Yes(p.localMember, a)
+		to, few = p.others, a.Vote.Own && a.Vote.Provisional == nil
+		if few && o.req.Kind == paxos.Get && a.Vote.Entry.Live() && !o.read.differs {
+			q.BallotOnly = true
 		}
 	}
 	o.read.choice = 0
@@ -159,7 +157,7 @@ func floorOf(t *paxos.Tally[paxos.Answer]) (f paxos.Ballot) {
 func (p *Proposer) collect(o *op, out *paxos.Output) {
 	at, collectable, finish := collecting(&o.read.answers)
 	switch {
-	case collectable && p.background.retains != nil && p.background.retains(o.req.Key): // it has replaced the tombstone that the sweep found
+	case collectable && p.local.Retains(o.req.Key): // it has replaced the tombstone that the sweep found
 	case collectable:
 		p.send(paxos.Collect{Key: o.req.Key, Ballot: at}, out, p.members...)
 	case finish && o.read.collects < 3:

@@ -81,9 +81,17 @@ func (p *Proposer) prepare(o *op, out *paxos.Output) {
 	o.inspection.replies.Start(nil, 0)
 	o.inspection.tie, o.fast.provisional, o.fast.needsOneVote = 0, paxos.ProvisionalVote{}, false
 	o.ballot, o.opened, o.openedAt = paxos.Ballot{Counter: p.counter.Draw(p.now), Proposer: p.id}, p.monotonic, p.now
-	if !p.tryFast(o, out) {
-		p.sendRequest(o, preparing, o.ballot.Counter, p.members, o.plainPrepare(), out)
+	if p.allowsFastPath(o) {
+		p.prepareFast(o, out)
+	} else {
+		p.sendPrepare(o, p.members, out)
 	}
+}
+
+// sendPrepare sends the Prepare of an ordinary round, which has no entry.
+func (p *Proposer) sendPrepare(o *op, to []paxos.NodeID, out *paxos.Output) {
+	m := paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, AllowsStub: o.allowsStubs()}
+	p.sendRequest(o, preparing, o.ballot.Counter, to, m, out)
 }
 
 // lacksQuorum reports whether this node reaches fewer members than a quorum. It then starts no

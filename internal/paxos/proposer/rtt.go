@@ -360,7 +360,7 @@ type requestRef struct {
 // an entry is cheaper to discard from a FIFO queue than from the timers.
 func (p *Proposer) scheduleFirstCheck(o *op) bool {
 	q := requestRef{at: p.monotonic + p.replyTimeout(p.latencyOf(o)), op: o, round: o.round}
-	if p.local == nil || oldest(&p.firstChecks) != nil && p.firstChecks.Last().at > q.at {
+	if oldest(&p.firstChecks) != nil && p.firstChecks.Last().at > q.at {
 		return false
 	}
 	p.firstChecks.Push(q)

@@ -6,9 +6,6 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 // with stubs instead of reading their disks. If its decision does need the value, it abandons the
 // round, as after a loss, and runs another one without stubs.
 
-// FollowStubSupport sets the function that reports whether a request to a member may allow stubs.
-func (p *Proposer) FollowStubSupport(serves func(member string) bool) { p.servesStubs = serves }
-
 // allowsStubs reports whether the requests of o allow stubs in their replies.
 func (o *op) allowsStubs() bool {
 	switch {
@@ -37,14 +34,9 @@ func (p *Proposer) retryWithValue(o *op, out *paxos.Output) {
 	p.startRound(o, out)
 }
 
-// plainPrepare returns the Prepare of the current round, without an entry.
-func (o *op) plainPrepare() paxos.Prepare {
-	return paxos.Prepare{Key: o.req.Key, Ballot: o.ballot, AllowsStub: o.allowsStubs()}
-}
-
 // requestFor returns the form of a request that a member can decode.
 func (p *Proposer) requestFor(member paxos.NodeID, request paxos.Body) paxos.Body {
-	if paxos.AllowsStubs(request) && (p.servesStubs == nil || !p.servesStubs(member.Name)) {
+	if paxos.AllowsStubs(request) && !p.local.ServesStubs(member.Name) {
 		return paxos.WithoutStubs(request)
 	}
 	return request

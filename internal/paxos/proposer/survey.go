@@ -28,13 +28,9 @@ type surveyState struct {
 	unsettled []paxos.Key
 }
 
-// FollowSurveySupport sets the function that reports whether a paxos.Survey can be sent to a
-// member.
-func (p *Proposer) FollowSurveySupport(serves func(member string) bool) { p.servesSurveys = serves }
-
 // surveyMembers returns the directly connected members that serve surveys.
 func (p *Proposer) surveyMembers() []paxos.NodeID {
-	lacks := func(m paxos.NodeID) bool { return p.servesSurveys == nil || !p.servesSurveys(m.Name) }
+	lacks := func(m paxos.NodeID) bool { return !p.local.ServesSurveys(m.Name) }
 	if !slices.ContainsFunc(p.up, lacks) {
 		return p.up
 	}

@@ -24,11 +24,11 @@ const smallValueFactor = 16
 // valueBudgets is the state of both budgets.
 type valueBudgets struct {
 	settles, others valueBudget
-	// localEntry is nil until FollowLocalEntries is called.
-	localEntry func(paxos.Key) *paxos.Entry
 }
 
-func (v *valueBudgets) setLimit(bytes int) { v.settles.limit, v.others.limit = bytes, bytes }
+func newValueBudgets(limit int) valueBudgets {
+	return valueBudgets{settles: valueBudget{limit: limit}, others: valueBudget{limit: limit}}
+}
 
 // of returns the budget of an operation.
 func (v *valueBudgets) of(o *op) *valueBudget {
@@ -45,11 +45,6 @@ type valueBudget struct {
 	// queue has the waiting operations. Its first item is never outdated.
 	queue      containers.Queue[valueWaiter]
 	lastSerial uint64
-}
-
-// FollowLocalEntries sets the function that returns the local acceptor's entry or stub, or nil.
-func (p *Proposer) FollowLocalEntries(entry func(paxos.Key) *paxos.Entry) {
-	p.values.localEntry = entry
 }
 
 // valueWaiter is a place in the queue. It is outdated unless the operation has that serial.
@@ -97,8 +92,8 @@ func (p *Proposer) noteSize(o *op, e *paxos.Entry) (isLarge bool) {
 // noteLocalSize records the size of the local entry if the first round of o is going to re-accept
 // it. Many such operations start at once, and the members would read all their values.
 func (p *Proposer) noteLocalSize(o *op) {
-	if (o.req.Kind == paxos.Settle || o.req.Kind == paxos.Reaccept) && p.values.localEntry != nil {
-		p.noteSize(o, p.values.localEntry(o.req.Key))
+	if o.req.Kind == paxos.Settle || o.req.Kind == paxos.Reaccept {
+		p.noteSize(o, p.local.Entry(o.req.Key))
 	}
 }
 
