@@ -3,7 +3,7 @@ package mutants
 // lostEntries are faults in the rules for damaged values and lost records.
 var lostEntries = []fault{
 	{"a lost entry that counts as no vote in a round",
-		one("operation.go", "if v.cur.Ballot.Less(p.Vote.Ballot) {", "if v.cur.Ballot.Less(p.Vote.Ballot) && !p.Vote.Entry.IsLost() {"),
+		one("view.go", "if v.cur.Ballot.Less(p.Vote.Ballot) {", "if v.cur.Ballot.Less(p.Vote.Ballot) && !p.Vote.Entry.IsLost() {"),
 		search("lost-retry"), "VIOLATION"},
 	{"a lost entry that counts as no vote in a query",
 		one("read.go", "case a.Vote.Entry == nil:", "case a.Vote.Entry == nil || a.Vote.Entry.IsLost():"),
@@ -33,7 +33,7 @@ var lostEntries = []fault{
 		one("lost.go", "if o.promises.Count() < len(p.members) {", "if false {"),
 		search("lost-rounds"), "although a quorum may have a value"},
 	{"a permanent entry that is deleted without all members",
-		one("operation.go", " && o.promises.Count() == len(p.members)", ""),
+		one("view.go", " && o.promises.Count() == len(p.members)", ""),
 		search("lost-permanent"), "deletes the permanent entry"},
 	{"a lost entry that a query returns as a value",
 		one("read.go", "case r == readEntry && !o.mayReturn(v.Entry):", "case false:"),

@@ -73,7 +73,7 @@ var restarted = []fault{
 		one("configround.go", "Proposer: m.incarnation}", "Proposer: m.self}"),
 		seeds("disk"), "a ballot used again"},
 	{"answers to an earlier life counted",
-		one("round.go", "		if env.To == p.id {\n", "		if env.To.Name == p.id.Name {\n"),
+		one("replies.go", "		if env.To == p.id {\n", "		if env.To.Name == p.id.Name {\n"),
 		own("TestRepliesToEarlierIncarnationAreDropped"), "Error Trace"},
 	{"a Hello of an earlier life heard",
 		one("member.go", " && h.Incarnation < p.hello.Incarnation {\n", " && h.Incarnation < 0 {\n"),

@@ -19,7 +19,7 @@ var provisional = []fault{
 			"	return o.plan.propose == o.fast.provisional.Entry && o.fast.votes.Yes(by, struct{}{}) && o.fast.votes.Count() >= 2*o.fast.provisional.Need\n"),
 		search("wide-puts"), "VIOLATION: "},
 	{"a round that ignores provisional votes",
-		one("operation.go", "	o.adoptProvisional()\n", ""),
+		one("view.go", "	o.adoptProvisional()\n", ""),
 		search("wide-puts"), "VIOLATION: "},
 	{"a round that adopts one provisional vote",
 		one(provisionalProposer, "o.provisionalVotes(v.Entry.Rev) >= v.Need", "o.promises.Count() > 1"),

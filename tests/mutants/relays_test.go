@@ -21,7 +21,7 @@ var relays = []fault{
 		one("relay.go", "; relay != was && now-p.rerouted >= minDwell {\n", "; relay != was && minDwell < 0 {\n"),
 		check{pkg: "sim", test: "^TestPartialPartitionKeepsProgress$"}, "Error Trace"},
 	{"a promise that was lost in a cut, and is waited for",
-		one("round.go", "case counts && !contended && ", "case false && counts && !contended && "),
+		one("replies.go", "case counts && !contended && ", "case false && counts && !contended && "),
 		check{pkg: "sim", test: "^TestPutsStayFastWhenPartialPartitionStarts$"}, "Error Trace"},
 	{"a look at who is silent that is too early for some",
 		one("rtt.go", "if p.rtt <= near+rttTolerance {", "if p.rtt <= near {"),

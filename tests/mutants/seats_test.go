@@ -21,11 +21,11 @@ var epochs = []fault{
 	{"an old epoch accepted",
 		[]edit{
 			{"gate.go", "	case env.Epoch < m.cfg.Epoch:\n", "	case env.Epoch < m.cfg.Epoch && env.Epoch == 0:\n"},
-			{"round.go", "	if env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {\n", "	if env.Cluster != p.cfg.Cluster {\n"},
+			{"replies.go", "	if env.Cluster != p.cfg.Cluster || env.Epoch != p.cfg.Epoch {\n", "	if env.Cluster != p.cfg.Cluster {\n"},
 		},
 		search("replace"), astray},
 	{"phases of one ballot over two epochs",
-		one("proposer.go", "		case o.queue.ownsKey:\n			p.prepare(o, out)\n", "		case o.queue.ownsKey:\n			p.sendRequest(o, o.phase, o.ballot.Counter, cfg.Members(), o.message, out)\n"),
+		one("members.go", "		case o.queue.ownsKey:\n			p.prepare(o, out)\n", "		case o.queue.ownsKey:\n			p.sendRequest(o, o.phase, o.ballot.Counter, cfg.Members(), o.message, out)\n"),
 		own("TestErasuresEndTogetherInANewEpoch"), "Error Trace"},
 	{"promises that are not merged",
 		one("merge.go", "paxos.MaxBallot(promised, kr.Promised)}", "promised}"),

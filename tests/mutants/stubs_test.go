@@ -15,7 +15,7 @@ var stubs = []fault{
 		one("fast.go", "if o.lacksValue(v.cur.Entry, o.plan) {", "if false {"),
 		own("TestOutdatedMemberReturnsEvictedValueOfTheOthers"), "Error Trace"},
 	{"a stub that is returned after a lost round",
-		one("operation.go", "if o.lacksValue(v.Entry, d) {", "if false {"),
+		one("contention.go", "if o.lacksValue(v.Entry, d) {", "if false {"),
 		seeds("evictions"), "an entry without its value"},
 	{"a stub that fails a queued swap",
 		one("swap.go", " || !x.mayReturn(e)", ""),
