@@ -30,7 +30,7 @@ var fullNodes = []fault{
 		one("headroom.go", "case c.isRenewal():", "case false:"),
 		own("TestEachClassEndsAtItsPositionInTheMargin"), "a renewal was refused"},
 	{"a refused write that leaves a promise",
-		one("capacity.go", "outlook.Now[paxos.ClassData] == 0 || ", ""),
+		one("capacity.go", "p.admission.outlook.Now[paxos.ClassData] == 0 || ", ""),
 		own("TestEachClassEndsAtItsPositionInTheMargin"), "has left a promise"},
 	{"a refusal of a write that lacks room only for a moment",
 		one("outlook.go", "return Await", "return Refuse"),

@@ -102,11 +102,10 @@ func (p *Proposer) RoomWait(id paxos.OpID) capacity.Wait {
 // queriesFirst reports whether o begins with a query, because it may end without an entry while
 // there is no room. The promises of its round would stay in the records, and take room themselves.
 func (p *Proposer) queriesFirst(o *op) bool {
-	outlook := p.admission.outlook
 	if !o.req.Writes() || o.req.IsRetry() || o.req.Class == paxos.ClassRelease {
 		return false
 	}
-	return outlook.Now[paxos.ClassData] == 0 || o.room.wait != capacity.NoWait || lacksRoom(p.checkNewKey(o))
+	return p.admission.outlook.Now[paxos.ClassData] == 0 || o.room.wait != capacity.NoWait || lacksRoom(p.checkNewKey(o))
 }
 
 // checkNewKey returns the verdict on an unconditional put whose key has no entry, and
