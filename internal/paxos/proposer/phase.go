@@ -14,6 +14,8 @@ package proposer
 // large values. A round also needs the head of the key's queue (otherwise queued), the direct
 // connections that the operation requires (postponed) and a reachable quorum (backingOff).
 //
+// After a lost round, the next phase is usually backingOff, and awaitingPermit from the third loss.
+//
 // The handlers of replies are in onReply, and those of timers in fire. Three events apply to many
 // phases. A new configuration restarts a pending request (Adopt). A chosen entry finishes a write
 // or makes it query (Learn, Missed). Cancel ends any phase.
@@ -59,7 +61,8 @@ const (
 	surveying
 
 	// fastPreparing waits for the promise of the local acceptor alone, and has no timer. The next
-	// phase is fastAccepting if that promise justifies a new entry, and preparing otherwise.
+	// phase is fastAccepting if that promise justifies a new entry, and preparing otherwise. A
+	// rejection loses the round.
 	fastPreparing
 
 	// fastAccepting waits for the other members to vote for the entry in a Prepare. Once a fast
@@ -77,7 +80,8 @@ const (
 	inspecting
 
 	// accepting is phase 2 of Paxos, and waits for the votes of a quorum. The entry is then chosen,
-	// and the operation finishes. Too many rejections lose the round.
+	// and the operation finishes, or queries again if it is a collect. Too many rejections lose the
+	// round.
 	accepting
 
 	// ended is final. The op is reused after the current input.
