@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // elixirPages are the tutorial and the pages that continue its project.
@@ -119,10 +120,12 @@ func TestElixirGuideStepsWork(t *testing.T) {
 
 		if depend := g.take("git:"); o.Release == "25" { // the other has no git
 			edit("mix.exs", deps, "  defp deps do\n["+strings.Replace(depend, repository, clientsByGit(t), 1)+"]\n  end\n")
-			// Here Mix builds both clients from scratch.
-			got := run("tick", "rm -r _build && nice mix do deps.get, compile")
-			require.NoError(t, got.cmd.Wait(), "%s", got.printed())
-			require.Contains(t, got.printed(), "Generated tick app")
+			t.Run("from scratch", func(t *testing.T) {
+				parts.ClientBuilds.SkipIfOmitted(t)
+				got := run("tick", "rm -r _build && nice mix do deps.get, compile")
+				require.NoError(t, got.cmd.Wait(), "%s", got.printed())
+				require.Contains(t, got.printed(), "Generated tick app")
+			})
 		}
 		g.end()
 	})

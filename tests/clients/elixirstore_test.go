@@ -15,6 +15,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
 )
 
@@ -136,6 +137,7 @@ func awaitExit(t *testing.T, pid string) {
 // The guide's command puts the executable into a release, whose named store node joins a cluster.
 func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	beam.Need(t, beam.Elixir)
+	parts.ElixirStore.SkipIfOmitted(t)
 	t.Parallel()
 	c, nodes := cluster.Start(t, 2, cluster.Setup{EPMD: true, Size: 3, Silence: expect.ProductSilence})
 	o, g := beam.All()[0], readGuide(t, elixirPages...)

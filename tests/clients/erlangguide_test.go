@@ -9,6 +9,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // The steps of the guide for Erlang users work as written.
@@ -26,9 +27,12 @@ func TestErlangGuideStepsWork(t *testing.T) {
 			return open(t, o.Command(dir, network.EPMDPort, "env", "--chdir="+dir, silenceEnv(network), "sh", "-c", line))
 		}
 		if build := strings.TrimPrefix(g.take("make\n"), "cd paxoskv/clients/erlang/paxos_kv\n"); o.Release == "25" { // the other has no make
-			b := run("rm -r ebin && nice " + build)
-			require.NoError(t, b.cmd.Wait(), "%s", b.printed())
-			showsDocumentation(t, o, dir)
+			t.Run("make", func(t *testing.T) {
+				parts.ClientBuilds.SkipIfOmitted(t)
+				b := run("rm -r ebin && nice " + build)
+				require.NoError(t, b.cmd.Wait(), "%s", b.printed())
+				showsDocumentation(t, o, dir)
+			})
 		}
 		o.Write(t, dir+"/tick.erl", g.take("-module(tick)"))
 
@@ -62,7 +66,10 @@ func TestErlangGuideStepsWork(t *testing.T) {
 
 		project, config := g.take("git_subdir"), g.take("[{paxos_kv, [{nodes")
 		if o.Release == "25" { // the other has neither git nor rebar3
-			dependErlang(t, o, project, config)
+			t.Run("rebar3", func(t *testing.T) {
+				parts.ClientBuilds.SkipIfOmitted(t)
+				dependErlang(t, o, project, config)
+			})
 		}
 		g.end()
 	})
