@@ -20,15 +20,21 @@ import (
 // qualifiedName matches a method, a field, or a declaration with its package.
 var qualifiedName = regexp.MustCompile(`^\w+\.[A-Za-z]\w*$`)
 
-// The functions and fields that the map of the code names exist.
+// codeMaps are the pages that name files and declarations of the Go code.
+var codeMaps = []string{"docs/internals/design.md", "docs/internals/memory.md", "docs/internals/http.md"}
+
+// The functions and fields that the maps of the code name exist.
 func TestNamedDeclarationsExist(t *testing.T) {
-	declared, checked := declarations(t), 0
-	for _, name := range markdown.Code(pages(t)["docs/internals/design.md"]) {
-		isFile := strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".json")
-		if qualifiedName.MatchString(name) && !isFile && !strings.HasPrefix(name, "PaxosKV.") {
-			checked++
-			if !declared[name] {
-				t.Errorf("docs/internals/design.md names %s, which does not exist", name)
+	declared, all, checked := declarations(t), pages(t), 0
+	for _, page := range codeMaps {
+		for _, name := range markdown.Code(all[page]) {
+			isFile := strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".json")
+			isForeign := strings.HasPrefix(name, "PaxosKV.") || strings.HasPrefix(name, "gen.") // a registered name, or ergo's
+			if qualifiedName.MatchString(name) && !isFile && !isForeign {
+				checked++
+				if !declared[name] {
+					t.Errorf("%s names %s, which does not exist", page, name)
+				}
 			}
 		}
 	}

@@ -102,7 +102,7 @@ var goFile = regexp.MustCompile("`(?:\\.\\./)*([\\w/]+\\.go)`")
 // The maps of the code name files by the end of their paths.
 func TestNamedSourceFilesExist(t *testing.T) {
 	paths, all := repositoryFiles(t), pages(t)
-	for _, page := range []string{"docs/internals/design.md", "docs/internals/protocol.md", "docs/internals/testing.md", "CONTRIBUTING.md"} {
+	for _, page := range append([]string{"docs/internals/protocol.md", "docs/internals/testing.md", "CONTRIBUTING.md"}, codeMaps...) {
 		named := goFile.FindAllStringSubmatch(all[page], -1)
 		require.NotEmpty(t, named, page)
 		for _, m := range named {
