@@ -20,7 +20,7 @@ defmodule MyApp.Semaphore do
           result
         end
 
-      Client.unlock(queue)
+      _ = Client.unlock(queue)
       result
     end
   end
