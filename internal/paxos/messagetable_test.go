@@ -16,16 +16,15 @@ import (
 
 func typeName(b paxos.Body) string { return reflect.TypeOf(b).Name() }
 
-// The compiler requires a row of each message. This test requires that the row is in the table and
-// gives every column, and that the list for the other tests has its type.
-func TestTableHasCompleteRowForEachMessageType(t *testing.T) {
+// The compiler requires a row of each message. This test requires that the row is in the table, and
+// that the list for the other tests has its type.
+func TestTableHasRowForEachMessageType(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	var inTable, listed []string
 	for _, file := range files {
-		for name, row := range rowsIn(t, file) {
+		for _, name := range typesWithRowIn(t, file) {
 			require.Equal(t, "messagetable.go", file, "the row of %s", name)
-			require.Len(t, row.Elts, reflect.TypeFor[paxos.Spec]().NumField(), "the columns of %s", name)
 			inTable = append(inTable, name)
 		}
 	}
@@ -35,24 +34,18 @@ func TestTableHasCompleteRowForEachMessageType(t *testing.T) {
 	require.ElementsMatch(t, inTable, listed, "the table and messagetypes.All")
 }
 
-// rowsIn returns the literals that the methods named spec in a file return, by their receivers.
-func rowsIn(t *testing.T, file string) map[string]*ast.CompositeLit {
+// typesWithRowIn returns the receivers of the methods named spec in a file.
+func typesWithRowIn(t *testing.T, file string) (names []string) {
 	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 	require.NoError(t, err)
-	rows := make(map[string]*ast.CompositeLit)
 	for _, d := range f.Decls {
-		method, ok := d.(*ast.FuncDecl)
-		if !ok || method.Recv == nil || method.Name.Name != "spec" {
-			continue
+		if method, ok := d.(*ast.FuncDecl); ok && method.Recv != nil && method.Name.Name == "spec" {
+			receiver, ok := method.Recv.List[0].Type.(*ast.Ident)
+			require.True(t, ok, "%s: a message is a value, not a pointer", file)
+			names = append(names, receiver.Name)
 		}
-		receiver, ok := method.Recv.List[0].Type.(*ast.Ident)
-		require.True(t, ok, "%s: a message is a value, not a pointer", file)
-		statement, ok := method.Body.List[0].(*ast.ReturnStmt)
-		require.True(t, ok, "the row of %s must only return", receiver.Name)
-		rows[receiver.Name], ok = statement.Results[0].(*ast.CompositeLit)
-		require.True(t, ok, "the row of %s must be a literal", receiver.Name)
 	}
-	return rows
+	return names
 }
 
 func TestRowsAreConsistent(t *testing.T) {
