@@ -1,7 +1,7 @@
 package mutants
 
 import (
-	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/tests/support/parts"
+	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
 // sampleParts is the number of consecutive samples that cover all mutants.
@@ -22,13 +23,14 @@ type sample struct {
 }
 
 // selected returns the mutants to run. These are all, unless there is a parts.Sample.
-// MUTANTS_CHANGED then lists the changed files.
 func selected(t *testing.T, faults []fault) []fault {
 	number := parts.CurrentSample(t)
 	if number == 0 {
 		return faults
 	}
-	chosen := sample{number, strings.Fields(os.Getenv("MUTANTS_CHANGED"))}.of(t, faults)
+	changed, err := exec.Command(repo.Path(".ci/rotation"), "changed", "*.go").Output()
+	require.NoError(t, err, "listing the changed files")
+	chosen := sample{number, strings.Fields(string(changed))}.of(t, faults)
 	t.Logf("sample %d has %d of %d mutants; make mutants runs all", number, len(chosen), len(faults))
 	return chosen
 }

@@ -49,7 +49,7 @@ func excerpt(output string) string {
 
 // settings has the environment variables that determine how tests are built and what they run.
 var settings = []string{"GOFLAGS", "CGO_ENABLED", "PAXOSKV_REQUIRE", "PAXOSKV_QUICK", "PAXOSKV_SAMPLE",
-	"PAXOSKV_OMIT", "PAXOSKV_NEWEST_BEAM", "MUTANTS_CHANGED"}
+	"PAXOSKV_OMIT", "PAXOSKV_NEWEST_BEAM", "CI_BASE"}
 
 // repeatCommand returns the shell command that runs only the failed test, with the settings and
 // flags of this run. dir is the working directory, relative to the root of the repository.
