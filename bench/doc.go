@@ -3,5 +3,6 @@
 //
 //	make idle million bench-scrub
 //
+// "Other measurements" in docs/internals/benchmarks.md has the commands of its further benchmarks.
 // bench/peers compares puts, gets and bulk operations with other stores.
 package bench

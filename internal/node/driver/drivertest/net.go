@@ -32,6 +32,8 @@ type Net[S Store] struct {
 	t testing.TB
 	// Loses makes the network lose a tenth of all frames.
 	Loses atomic.Bool
+	// Delay is the one-way latency, as a time.Duration. Delayed frames may be reordered.
+	Delay atomic.Int64
 	// Leaves, if not nil, gets each frame that leaves a node. See SetLeaves.
 	Leaves func(from *Life[S], frame []byte)
 
@@ -87,7 +89,11 @@ func (p *Life[S]) Send(to any, message etf.Term) error {
 	if leaves != nil {
 		leaves(p, frame)
 	}
-	if !(n.Loses.Load() && rand.IntN(10) == 0) {
+	switch delay := time.Duration(n.Delay.Load()); {
+	case n.Loses.Load() && rand.IntN(10) == 0:
+	case delay > 0:
+		time.AfterFunc(delay, func() { other.Store.Receive(frame) })
+	default:
 		other.Store.Receive(frame)
 	}
 	return nil
