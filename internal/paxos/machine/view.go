@@ -146,9 +146,6 @@ func (v View) CachedBytes() int { return v.node.Acceptor.CachedBytes() }
 // LateReads returns the number of value reads that have been running for Timing.Stall.
 func (v View) LateReads() int { return v.node.parking.reads.late() }
 
-// OpenRecords returns the number of records that the local acceptor has not packed.
-func (v View) OpenRecords() int { return v.node.Acceptor.OpenRecords() }
-
 // Holds returns the entry with a rev if the local acceptor has it in memory, or nil.
 func (v View) Holds(key paxos.Key, rev paxos.Rev) *paxos.Entry {
 	return v.node.Acceptor.Resident(key, v.node.Acceptor.Holds(key, rev))

@@ -39,9 +39,6 @@ type Right struct {
 // Rights are all rights of a client.
 type Rights []Right
 
-// All returns the rights to everything at a level.
-func All(l Level) Rights { return Rights{{Level: l}} }
-
 // Allow reports whether one of the rights includes the whole of needed.
 func (rights Rights) Allow(needed Right) bool {
 	return slices.ContainsFunc(rights, func(r Right) bool {

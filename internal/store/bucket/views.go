@@ -21,12 +21,6 @@ func (s *Store) Overhead() (promises, changes int) {
 	return promises, changes
 }
 
-// Holds returns the entry with the given rev if the local acceptor stores it, or nil.
-func (s *Store) Holds(key paxos.Key, rev paxos.Rev) (e *paxos.Entry) {
-	s.Driver.View(func(v machine.View) { e = v.Holds(key, rev) })
-	return e
-}
-
 // Supports reports whether a directly connected node of the store, or this node, has a capability.
 func (s *Store) Supports(node string, c paxos.Capability) (support paxos.Support) {
 	s.Driver.View(func(v machine.View) { support = v.Supports(node, c) })

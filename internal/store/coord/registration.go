@@ -120,9 +120,6 @@ func LocalProcess(s *bucket.Store, pid etf.Pid) (gen.Process, error) {
 	return p, nil
 }
 
-// Done returns a channel that is closed when the registration has stopped.
-func (r *Registration) Done() <-chan struct{} { return r.ctx.Done() }
-
 func (r *Registration) claim(ctx context.Context, c Claim) (*Hold, error) {
 	c.Holder, c.Lifetime = r.self, r.ctx
 	if r.OnLoss != IgnoreLoss {

@@ -10,11 +10,11 @@ import (
 	"github.com/paxoskv/paxoskv/internal/node/disk/vfs"
 )
 
-// Kind is the kind of a record, from MinKind to MaxKind.
+// Kind is the kind of a record, from MinKind to 127.
 type Kind uint8
 
-// The range of the kinds of records. The lower kinds are the log's own.
-const MinKind, MaxKind Kind = 16, 127
+// MinKind is the lowest kind of a record. The lower kinds are the log's own.
+const MinKind Kind = 16
 
 // Name identifies a record.
 type Name struct {
