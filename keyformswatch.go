@@ -14,7 +14,7 @@ import (
 // watchBoth is Watch for a key with two forms.
 func (s *Store) watchBoth(ctx context.Context, forms *keyForms) (<-chan Event, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	w := new(mergedWatch)
+	w := new(combinedWatch)
 	var err error
 	w.binary.events, err = s.Watch(ctx, forms.binary)
 	if err == nil {
@@ -71,8 +71,8 @@ func (f *formWatch) record(e Event) {
 
 func discardsAll(e Event) bool { return e.Kind == Missed && e.Key == nil }
 
-// mergedWatch reports the binary form, and the list form while the binary form has no entry.
-type mergedWatch struct {
+// combinedWatch reports the binary form, and the list form while the binary form has no entry.
+type combinedWatch struct {
 	binary, list formWatch
 	// reported is the entry that the receiver has, or nil.
 	reported *Event
@@ -82,22 +82,22 @@ type mergedWatch struct {
 
 // isComplete reports whether the key's state is current. A permanent entry of the binary form hides
 // the list form permanently, so its watch needs no quorum.
-func (w *mergedWatch) isComplete() bool {
+func (w *combinedWatch) isComplete() bool {
 	isHidden := w.binary.entry != nil && w.binary.entry.isPermanent()
 	return w.binary.isCurrent && (isHidden || w.list.isCurrent)
 }
 
 // next waits for an event of either form, and returns the events to report for it.
-func (w *mergedWatch) next() (_ []Event, isOpen bool) {
+func (w *combinedWatch) next() (_ []Event, isOpen bool) {
 	select {
 	case e, isOpen := <-w.binary.events:
-		return w.merge(&w.binary, e), isOpen
+		return w.combine(&w.binary, e), isOpen
 	case e, isOpen := <-w.list.events:
-		return w.merge(&w.list, e), isOpen
+		return w.combine(&w.list, e), isOpen
 	}
 }
 
-func (w *mergedWatch) merge(from *formWatch, e Event) (out []Event) {
+func (w *combinedWatch) combine(from *formWatch, e Event) (out []Event) {
 	if e.Kind == Damaged {
 		return []Event{e}
 	}

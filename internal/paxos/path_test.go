@@ -65,15 +65,15 @@ func TestPathsCompareAsTheirBytes(t *testing.T) {
 	}, &quick.Config{MaxCount: 5000, Rand: rand.New(rand.NewSource(1))}))
 }
 
-func TestMergedRangesEndWithShortestIncompleteReply(t *testing.T) {
+func TestUnitedRangesEndWithShortestIncompleteReply(t *testing.T) {
 	replies := []paxos.Range{{Keys: []paxos.Key{"b1", "b3"}, More: true}, {Keys: []paxos.Key{"b1", "b2", "b5"}, More: true}, {Keys: []paxos.Key{"b0"}}}
 	for range 2 {
-		keys, more := paxos.MergeRanges("b", replies)
+		keys, more := paxos.UniteRanges("b", replies)
 		require.Equal(t, []paxos.Key{"b0", "b1", "b2", "b3"}, keys, "the first member may store b4")
 		require.True(t, more)
 		slices.Reverse(replies)
 	}
-	keys, more := paxos.MergeRanges("b", []paxos.Range{{Keys: []paxos.Key{"b2"}}, {Keys: []paxos.Key{"b1"}}})
+	keys, more := paxos.UniteRanges("b", []paxos.Range{{Keys: []paxos.Key{"b2"}}, {Keys: []paxos.Key{"b1"}}})
 	require.Equal(t, []paxos.Key{"b1", "b2"}, keys)
 	require.False(t, more)
 }

@@ -33,10 +33,10 @@ type (
 	}
 )
 
-// MergeRanges returns the keys in the indexed replies of a quorum, in the order of the bucket with
+// UniteRanges returns the keys in the indexed replies of a quorum, in the order of the bucket with
 // this prefix. It ends with the shortest reply that has More, because that member may store the
 // only record of a later key. more reports whether there is such a reply.
-func MergeRanges(prefix Key, replies []Range) (keys []Key, more bool) {
+func UniteRanges(prefix Key, replies []Range) (keys []Key, more bool) {
 	differs := func(r Range) bool { return r.More != replies[0].More || !slices.Equal(r.Keys, replies[0].Keys) }
 	if len(replies) > 0 && !slices.ContainsFunc(replies[1:], differs) { // the usual case
 		return replies[0].Keys, replies[0].More && len(replies[0].Keys) > 0

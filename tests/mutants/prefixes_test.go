@@ -15,7 +15,7 @@ var prefixes = []fault{
 		own("TestIndexIsBuiltInShortStepsAndNotReadBefore"), "Error Trace"},
 	{"a page that continues after the shortest reply",
 		one("internal/paxos/prefix.go", "keys, more = keys[:min(last+1, len(keys))], true", "more = last >= 0"),
-		own("TestMergedRangesEndWithShortestIncompleteReply"), "Error Trace"},
+		own("TestUnitedRangesEndWithShortestIncompleteReply"), "Error Trace"},
 	{"a count that trusts one member",
 		one("internal/paxos/count.go", "agreeing >= quorum", "agreeing >= 1"),
 		own("TestCountDecidesPartsOnWhichQuorumAgrees"), "Error Trace"},

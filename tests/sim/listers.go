@@ -166,7 +166,7 @@ func (c *lister) onReply(e paxos.Envelope) {
 			ranges = append(ranges, m)
 		}
 	}
-	keys, more := paxos.MergeRanges(bucketPrefix, ranges)
+	keys, more := paxos.UniteRanges(bucketPrefix, ranges)
 	c.takePage(keys)
 	if more {
 		c.request()

@@ -16,9 +16,9 @@ type Replacement struct {
 // Exists reports whether r describes a replacement.
 func (r Replacement) Exists() bool { return r.Epoch != 0 }
 
-// Merge returns the later of two replacements in one cluster. Of two reports of the same one it
+// Latest returns the later of two replacements in one cluster. Of two reports of the same one it
 // returns the earlier, because a node that was disconnected adopts the change late.
-func (r Replacement) Merge(other Replacement) Replacement {
+func (r Replacement) Latest(other Replacement) Replacement {
 	isEarlierReport := other.At != 0 && (r.At == 0 || other.At < r.At)
 	if other.Epoch > r.Epoch || other.Epoch == r.Epoch && isEarlierReport {
 		return other

@@ -20,7 +20,7 @@ func (p *Proposer) evaluateSurvey(o *op) (f *paxos.Findings, disputed int) {
 		readers = append(readers, reader)
 	})
 	if q.IsRange() {
-		f.Keys, f.More = paxos.MergeRanges(q.Range.Prefix, ranges)
+		f.Keys, f.More = paxos.UniteRanges(q.Range.Prefix, ranges)
 	}
 	f.Results = make([]paxos.Result, len(f.Keys))
 	votes := make([]paxos.BriefVote, 0, 8)

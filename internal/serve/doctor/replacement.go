@@ -11,7 +11,7 @@ import (
 // reports one. It is no finding, because the cluster has recovered.
 func (f Facts) LastReplacement() (last status.Replacement) {
 	for _, n := range f.largestCluster() {
-		last = last.Merge(n.Report.Replacement)
+		last = last.Latest(n.Report.Replacement)
 	}
 	return last
 }

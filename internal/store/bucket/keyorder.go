@@ -88,7 +88,7 @@ func (r *rangeReader) find(ctx context.Context) error {
 	for !pass.Done() {
 		if replies := r.readIndexes(ctx); replies != nil {
 			r.limit = min(4*r.limit, maxRangeKeys)
-			keys, more := paxos.MergeRanges(l.bucket.Prefix(), replies)
+			keys, more := paxos.UniteRanges(l.bucket.Prefix(), replies)
 			r.found(keys, nil, more)
 			return nil
 		}

@@ -61,7 +61,7 @@ func (r *replacements) adopt(cfg *paxos.Config, now time.Time) (isFirst bool) {
 	if found.Exists() && r.hadQuorum {
 		found.At = now.UnixMilli()
 	}
-	r.adopted, r.last = cfg, r.last.Merge(found)
+	r.adopted, r.last = cfg, r.last.Latest(found)
 	return false
 }
 
@@ -100,16 +100,16 @@ func (s *Store) copyLastReplacement() {
 			continue
 		}
 		if report, err := s.requestReport(member.Name); err == nil {
-			r.merge(&report)
+			r.record(&report)
 		}
 	}
 }
 
-func (r *replacements) merge(report *status.Report) {
+func (r *replacements) record(report *status.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if report.Cluster == r.adopted.Cluster.String() {
-		r.last = r.last.Merge(report.Replacement)
+		r.last = r.last.Latest(report.Replacement)
 	}
 }
 

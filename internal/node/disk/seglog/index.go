@@ -77,8 +77,8 @@ func (x *index) split() {
 	*source, *added = bucketWith(kept), bucketWith(moved)
 }
 
-// merge is the reverse of split.
-func (x *index) merge() {
+// join is the reverse of split.
+func (x *index) join() {
 	last := len(x.buckets) - 1
 	removed := x.buckets[last]
 	x.buckets[last], x.buckets = bucket{}, x.buckets[:last]
@@ -94,7 +94,7 @@ func (x *index) remove(r indexed) {
 	x.bucketOf(r.hash).remove(r)
 	x.count--
 	if len(x.buckets) > 1 && x.count < bucketItems/2*len(x.buckets) {
-		x.merge()
+		x.join()
 	}
 }
 
