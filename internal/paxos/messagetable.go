@@ -3,7 +3,7 @@ package paxos
 // This file is the table of messages, with one row for each type. The row is the method that makes
 // its type a Body, so a message without a row does not compile, and neither does a row that omits a
 // column. "Messages" in docs/internals/protocol.md repeats the table, with the purpose of each
-// type.
+// type, and "Changing a message" in CONTRIBUTING.md has the other steps for a new one.
 
 // Spec is a row of the table: how the messages of one type travel. It has at most four fields,
 // because the compiler would copy a struct with more through memory, for every message.

@@ -124,8 +124,9 @@ func (e *hostedEntity) onAlarmFailed(a entitykey.Alarm, reason string, lacksRoom
 	return next, entitykey.Failure{Failures: next.Failures, Error: entitykey.ErrorText(reason), FailedAt: now.UnixMilli(), Node: string(h.self.Node)}
 }
 
-// alarmBackoff returns the delay after a failure that follows a number of others. The jitter
-// separates alarms that have failed together, and would otherwise overload their dependency again.
+// alarmBackoff returns the delay after a failure of an alarm or a message that follows a number of
+// others. The jitter separates alarms that have failed together, and would otherwise overload their
+// dependency again.
 func alarmBackoff(earlier uint64) time.Duration {
 	delay := NominalBackoff(earlier)
 	shortest, longest := delay/2, min(delay+delay/2, maxAlarmBackoff)

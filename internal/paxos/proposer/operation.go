@@ -39,8 +39,8 @@ type op struct {
 
 // pendingRequest is the request whose replies an operation waits for.
 type pendingRequest struct {
-	// round is a number that no other request or delay uses, so a late reply or timer matches no
-	// op. It is 0 if the operation expects neither.
+	// round identifies the request or the delay, so a late reply or timer matches no op. Only the
+	// Prepare and the Accept of one ballot share it. It is 0 if the operation expects neither.
 	round uint64
 	// message is resent to members that have not replied. since is the monotonic time at which it
 	// was first sent.

@@ -19,8 +19,9 @@ func (p *Proposer) Fire(t paxos.Timer, out *paxos.Output) {
 	}
 }
 
-// fire handles the expiry of an operation's timer. A timer has the round number of the wait that
-// armed it, so none fires in a phase that is missing here.
+// fire handles the expiry of an operation's timer. The phases that are missing here have no timer.
+// fastAccepting, preparing and accepting share the round number of their ballot, so the timer of
+// one may fire in a later one.
 func (p *Proposer) fire(o *op, t paxos.Timer, out *paxos.Output) {
 	switch o.phase {
 	case postponed:

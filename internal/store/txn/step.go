@@ -8,7 +8,8 @@ import (
 )
 
 // MaxSteps and MaxBytes limit a transaction, so that it finishes before other requests abort it.
-// Size says which bytes count.
+// Size defines which bytes count. MaxSteps also bounds the decoder of records, so older nodes would
+// reject those of a higher limit.
 const MaxSteps, MaxBytes = 128, 2 << 20
 
 // Kind is the kind of a step.
