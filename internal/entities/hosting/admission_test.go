@@ -70,7 +70,7 @@ func TestOverloadEndsAlthoughQueueRemains(t *testing.T) {
 }
 
 func TestWaitingDeletesDoNotKeepOutForcedOne(t *testing.T) {
-	s := entity{dismissals: make([]*attempt, maxEntityRequests)}
+	s := hostedEntity{dismissals: make([]*attempt, maxEntityRequests)}
 	require.False(t, s.admits(&attempt{Request: Request{Op: Delete}}))
 	require.True(t, s.admits(&attempt{Request: Request{Op: Delete, Force: true}}))
 }

@@ -26,7 +26,7 @@ func TestEstimateIgnoresOneStall(t *testing.T) {
 
 func TestSenderIsDelayedByExcessOfBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &Instance{host: &Host{spec: spec{Options: Options{Shutdown: 10 * time.Second}}}, entity: new(entity)}
+		in := &Instance{host: &Host{spec: spec{Options: Options{Shutdown: 10 * time.Second}}}, entity: new(hostedEntity)}
 		in.inbox.load = new(load)
 		for range minSamples {
 			in.entity.times.add(100 * time.Millisecond)
@@ -54,7 +54,7 @@ func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requested = 2 * time.Second
 		delay := func(handling Op, prepare func(*Instance)) time.Duration {
-			sender := &Instance{host: new(Host), entity: new(entity)}
+			sender := &Instance{host: new(Host), entity: new(hostedEntity)}
 			sender.entity.instance, sender.inbox.load, sender.handling = sender, new(load), &attempt{Request: Request{Op: handling}}
 			prepare(sender)
 			began := time.Now()
@@ -80,7 +80,7 @@ func TestEntityIsDelayedOnlyWhileNothingWaitsForIt(t *testing.T) {
 // On a loaded node, a burst can reach the limit before the process has handled its first wakeup.
 func TestIdleTimeIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &Instance{host: new(Host), entity: new(entity), record: new(fenced.Record)}
+		in := &Instance{host: new(Host), entity: new(hostedEntity), record: new(fenced.Record)}
 		in.inbox.load, in.begunAt = new(load), time.Now()
 		waiting := queue{load: new(load)}
 		cast := func(n int) {
