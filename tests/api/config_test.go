@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 Config is deprecated, and has to keep working.
+
 package api_test
 
 import (

@@ -22,6 +22,7 @@ func TestEveryWriteReadsBackAsItsType(t *testing.T) {
 		Payment fmt.Stringer
 	}
 	want := wallet{Balance: *big.NewInt(7)}
+	//lint:ignore SA1019 Config is deprecated, and has to keep working.
 	config, err := kv.Config(ctx, "config")
 	require.NoError(t, err)
 	require.NoError(t, kv.Txn().Set("txn", want).Commit(ctx))
