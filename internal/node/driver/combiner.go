@@ -359,7 +359,8 @@ func (b *batch) onMessage(n *machine.Node, env *paxos.Envelope) {
 }
 
 // passesFullBacklog reports whether a node whose backlog of writes is full still handles a message.
-// The messages for the proposer and the replies to heartbeats do not wait for the disk.
+// The messages for the proposer and the replies to heartbeats complete work that is already
+// admitted.
 func passesFullBacklog(b paxos.Body) bool {
 	_, isHeartbeatReply := b.(paxos.HeartbeatReply)
 	return isHeartbeatReply || paxos.SpecOf(b).Receiver.Includes(paxos.Proposer)
