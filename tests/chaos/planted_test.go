@@ -105,7 +105,7 @@ var mutants = map[string]mutant.Mutant{
 		[]overlay.Edit{{File: "internal/serve/web/textwrite.go", Old: "	q.Tie(session.Tie())\n"}},
 		[]string{"-faults=slow"}, "a key outlives what it is tied to"},
 	"a queue that skips some waiters": {
-		[]overlay.Edit{{File: "internal/paxos/lockqueue/coordinator.go", Old: "!n.late && (", New: "!n.late && n.ticket%2 == 0 && ("}},
+		[]overlay.Edit{{File: "internal/paxos/lockqueue/coordinator.go", Old: "!n.late && (", New: "!n.late && n.timestamp%2 == 0 && ("}},
 		[]string{"-faults=slow"}, "a waiter is not served"},
 	"a survey that trusts one member": {
 		[]overlay.Edit{{File: "internal/paxos/proposer/findings.go", Old: "case agreeing < quorum:", New: "case agreeing == 0 || e == nil:"}},
