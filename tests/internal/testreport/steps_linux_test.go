@@ -13,6 +13,7 @@ import (
 const sampleSteps = `set -euo pipefail
 . "$0"
 scratch=$1
+unset PAXOSKV_OMIT # the run of CI that executes this test may have set it
 step_good() { echo noise; }
 step_idle() { chrt --pid $BASHPID | grep SCHED_IDLE; }
 step_offline() { echo unreachable >"$scratch/offline.omitted"; }
@@ -47,4 +48,10 @@ func TestOmittedStepIsNotReportedAsPassed(t *testing.T) {
 	summary, err := summaryOf(t, "run offline; summarize offline")
 	require.NoError(t, err)
 	require.Regexp(t, `offline +NOT RUN: unreachable\n$`, summary)
+}
+
+func TestSummaryListsPartsThatRotationOmits(t *testing.T) {
+	summary, err := summaryOf(t, "PAXOSKV_OMIT='ergosuite old-releases'; run offline; summarize offline")
+	require.NoError(t, err)
+	require.Contains(t, summary, "omitted by the rotation: ergosuite old-releases;")
 }
