@@ -7,7 +7,7 @@ defmodule PaxosKV.Client.MixProject do
     [
       app: :paxos_kv_client,
       description: "Singletons, names and keys of a whole cluster, by a PaxosKV store",
-      version: "0.6.0",
+      version: "0.7.0",
       elixir: "~> 1.14",
       deps: [client_of_erlang()],
       source_url: @repository,
@@ -28,6 +28,6 @@ defmodule PaxosKV.Client.MixProject do
 
     if File.dir?(Path.expand("../erlang/paxos_kv", __DIR__)) and not packaging,
       do: {:paxos_kv, path: "../erlang/paxos_kv"},
-      else: {:paxos_kv, "~> 0.6.0", hex: :paxoskv_erlang}
+      else: {:paxos_kv, "~> 0.7.0", hex: :paxoskv_erlang}
   end
 end
