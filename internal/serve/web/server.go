@@ -40,6 +40,8 @@ type Access struct {
 	TLS *tls.Config
 	// Certificate, if set, encrypts the connections on any address. Its files are reloaded.
 	Certificate KeyPair
+	// Plaintext allows an address beyond loopback without TLS or Certificate.
+	Plaintext bool
 }
 
 // ErrUnprotected is returned for a non-loopback address with neither a token nor the cluster's TLS.
