@@ -53,6 +53,9 @@ func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error
 }
 
 func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err error) {
+	if o.err != nil {
+		return nil, o.err
+	}
 	o.node.Store.Logger = logqueue.Wrap(o.node.Store.Logger)
 	o.node.Links.Log = o.node.Store.Logger // one queue keeps the lines in order
 	if o.node.Links.Cookie == "" {

@@ -3,6 +3,8 @@ package paxoskv
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -23,6 +25,15 @@ type startOptions struct {
 	kinds []EntityKind
 	// buckets and emptiable name the buckets to start in addition to the default one.
 	buckets, emptiable []string
+	// inMemory is set by InMemory.
+	inMemory bool
+	// err has the errors of all invalid options.
+	err error
+}
+
+// refuse makes Start fail with ErrRefused and this message, before it opens a file or a port.
+func (o *startOptions) refuse(format string, args ...any) {
+	o.err = errors.Join(o.err, fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...)))
 }
 
 type startOption func(*startOptions)
@@ -144,6 +155,13 @@ func TLS(c *tls.Config) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.TLS = c })
 }
 
+// Plaintext lets the node listen beyond loopback without TLS, for other nodes and for [HTTP].
+// Whoever can read that network can then read all keys, values and access tokens, and whoever can
+// write to it can change them. Use it only on a network that is private or encrypted.
+func Plaintext() StartOption {
+	return startOption(func(o *startOptions) { o.node.Plaintext = true })
+}
+
 // Allow restricts connections to the listed nodes. The pattern "db*@host" matches every node on
 // host whose name starts with db.
 func Allow(nodes ...string) StartOption {
@@ -183,6 +201,10 @@ func NoEPMD() StartOption {
 func DataDir(dir string) StartOption {
 	return startOption(func(o *startOptions) { o.node.DataDir = dir })
 }
+
+// InMemory makes the node keep its records only in memory. A restarted node fetches them from the
+// other members, so all data is lost when a majority of the members is down at the same time.
+func InMemory() StartOption { return startOption(func(o *startOptions) { o.inMemory = true }) }
 
 // Logger sets the logger; the default is slog.Default().
 func Logger(l *slog.Logger) StartOption {

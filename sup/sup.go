@@ -66,6 +66,8 @@ type Options struct {
 	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); ""
 	// keeps them in memory.
 	DataDir string
+	// InMemory makes the node keep its records only in memory (see paxoskv.InMemory).
+	InMemory bool
 	// Join names nodes to stay connected to, separated by commas. One node of the cluster is
 	// enough, because the store finds and redials the members by itself. It may be empty if the
 	// program connects to such a node.

@@ -41,7 +41,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		return nil, err
 	}
 	on, wire, err := boot.Node(ctx, cfg.Name, boot.Options{DataDir: cfg.DataDir, Links: links, Join: cfg.Join, Discover: cfg.Discover,
-		Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
+		Plaintext: cfg.Plaintext, Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
 			NoBootstrap: cfg.NoBootstrap, Standby: cfg.Standby, NoSeat: cfg.NoSeat, HandoverTimeout: cfg.HandoverTimeout,
 			ScrubInterval: cfg.ScrubInterval},

@@ -41,6 +41,8 @@ type Config struct {
 	Emptiable []string
 	Limits    driver.Limits // Limits that were not given are 0.
 	DataDir   string        // Empty for an in-memory node.
+	InMemory  bool          // The user has chosen to run without DataDir.
+	Plaintext bool          // Listeners beyond loopback need no TLS.
 	LogLevel  slog.Level
 	NoShell   bool
 	// StopOnError stops a script at the first command that fails.

@@ -44,8 +44,10 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
 	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+
 		"; stored is the quota for the data, and cache the memory for values on disk; see docs/reference/limits.md", c.setLimits)
-	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md (default in memory)",
+	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md",
 		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
+	f.BoolVar(&c.InMemory, "in-memory", false, "keep data only in memory, and lose it when a majority of the members is down (default with local, and for a NUMBER on loopback)")
+	f.BoolVar(&c.Plaintext, "plaintext", false, "listen beyond loopback without TLS, for nodes and for --http; only for a private network; see docs/operating/security.md")
 	Duration(f, &c.ScrubInterval, "scrub-interval", driver.DefaultScrubInterval,
 		"verify all data in --data-dir at least once per `TIME`, such as 1d; see docs/operating/disk-failure.md")
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)

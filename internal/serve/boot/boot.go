@@ -32,6 +32,8 @@ type Options struct {
 	// open.
 	Application func(driver.Options) gen.ApplicationBehavior
 	Links       dist.Options
+	// Plaintext permits listeners beyond loopback without TLS, for other nodes and for HTTP.
+	Plaintext bool
 	// Join lists nodes to connect to. Discover, if set, finds more.
 	Join     []string
 	Discover discover.Discoverer
@@ -59,6 +61,7 @@ func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wir
 		return nil, nil, err
 	}
 	peers := newDiscovery(o.Join, o.Discover, &o.Store)
+	o.Links.Plaintext = o.Plaintext
 	var guard quorumGuard
 	o.Links.CheckAllowFile = guard.check
 	s, wire, err := startNode(ctx, name, o, httpServer)
