@@ -13,10 +13,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/paxoskv/paxoskv/cmd/node/config"
-	"github.com/paxoskv/paxoskv/cmd/node/internal/job"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
 	"github.com/paxoskv/paxoskv/internal/base/cookie"
 	"github.com/paxoskv/paxoskv/internal/base/progname"
@@ -90,18 +88,7 @@ func rootCommand() *cobra.Command {
 	root := newRoot(nodeCommand(cfg))
 	root.Version = version()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		if job.IsChild() { // its wrapper has printed the notices
-			return flagsFromEnv(c, io.Discard)
-		}
-		err := errors.Join(flagsFromEnv(c, os.Stderr), cfg.Inherit(), cfg.Check())
-		if !cfg.Child { // a launcher prints this once for all its nodes
-			for _, line := range config.Doubts(os.Environ(), flagNames(root)) {
-				notef(os.Stderr, "%s", line)
-			}
-		}
-		return err
-	}
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return readEnvironment(c, cfg) }
 	cfg.Connections(root.PersistentFlags())
 	root.PersistentFlags().SortFlags = false
 	root.SetCompletionCommandGroupID(groupMore)
@@ -112,21 +99,6 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(localCommand(cfg), renameCommand(), tokenCommand(), backupCommand(s), restoreCommand(s), lockCommand(s))
 	root.AddCommand(s.commands()...)
 	return root
-}
-
-// flagNames returns the names of the visible flags of c and its subcommands.
-func flagNames(c *cobra.Command) (names []string) {
-	add := func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, f.Name)
-		}
-	}
-	c.PersistentFlags().VisitAll(add)
-	c.Flags().VisitAll(add)
-	for _, below := range c.Commands() {
-		names = append(names, flagNames(below)...)
-	}
-	return names
 }
 
 // Groups of commands in the help text.

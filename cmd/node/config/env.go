@@ -5,14 +5,14 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"regexp"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
-	"github.com/paxoskv/paxoskv/dist/epmd"
 	"github.com/paxoskv/paxoskv/internal/base/progname"
 	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
@@ -25,27 +25,93 @@ func EnvOf(flag string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// FromEnv sets flags from the environment, unless they were given on the command line. It unsets
-// the variables, so that child processes do not inherit them.
+// securityFlags are the flags of a client whose default is less safe than any value, or another
+// secret. Their variables are empty only by mistake, as when a template lacks the secret.
+var securityFlags = []string{"cookie", formerCookie, "tls-cert", "tls-key", "tls-ca"}
+
+// combinedFlags are the lists to which both the flag and its variable contribute. --allow and
+// --former-cookie are not among them, because a union would admit more nodes than either source.
+var combinedFlags = []string{"limits", "join", "bucket", "emptiable-bucket"}
+
+// FromEnv sets the flags of a client command from the environment, unless they were given on the
+// command line. An empty variable counts as unset, unless it belongs to a security flag.
 func FromEnv(f *pflag.FlagSet) error {
-	var all error
+	return takeVariables(f, func(flag *pflag.Flag, value string) error {
+		if flag.Changed || isEmpty(value) && !slices.Contains(securityFlags, flag.Name) {
+			return nil
+		}
+		return setFlag(f, flag, value)
+	})
+}
+
+// NodeFromEnv sets the flags of a node or a launcher, which f has for c, from the environment. It
+// rejects each variable that would have no effect: an empty one, and one that differs from its
+// flag on the command line.
+func (c *Config) NodeFromEnv(f *pflag.FlagSet) error {
+	return takeVariables(f, func(flag *pflag.Flag, value string) error {
+		wasGiven, before := flag.Changed, c.normalized()
+		if err := setFlag(f, flag, value); err != nil || !wasGiven {
+			return err
+		}
+		for node, port := range before.Ports {
+			if c.Ports[node] != port {
+				return fmt.Errorf("it gives %s the port %d, but --%s gives it %d; remove one of them", node, c.Ports[node], flag.Name, port)
+			}
+		}
+		if !slices.Contains(combinedFlags, flag.Name) && !reflect.DeepEqual(before, c.normalized()) {
+			return fmt.Errorf("it conflicts with --%s on the command line; remove one of them", flag.Name)
+		}
+		return nil
+	})
+}
+
+// normalized returns a copy of c that no flag changes, in which the order and the duplicates of the
+// security lists do not show.
+func (c Config) normalized() Config {
+	c.Ports = maps.Clone(c.Ports)
+	c.Allow = slices.Compact(slices.Sorted(slices.Values(c.Allow)))
+	c.FormerCookies = slices.Compact(slices.Sorted(slices.Values(c.FormerCookies)))
+	return c
+}
+
+// takeVariables calls use for each flag whose variable is set. It unsets the variables, so that
+// child processes do not inherit them.
+func takeVariables(f *pflag.FlagSet, use func(flag *pflag.Flag, value string) error) (all error) {
 	f.VisitAll(func(flag *pflag.Flag) {
 		name := EnvOf(flag.Name)
-		value := os.Getenv(name)
-		if strings.Trim(value, `"'`) == "" || !settableFromEnv(flag) || isServiceVariable(name, value) {
+		value, isSet := os.LookupEnv(name)
+		if !isSet || !settableFromEnv(flag) || isServiceVariable(name, value) {
 			return
 		}
-		if flag.Value.Type() == "bool" {
-			value = typed.Bool(value)
-		}
-		if !flag.Changed {
-			if err := f.Set(flag.Name, value); err != nil {
-				all = errors.Join(all, fmt.Errorf("%w: environment variable %s: %w", ErrUsage, name, err))
-			}
+		if err := use(flag, value); err != nil {
+			all = errors.Join(all, variableError(name, err))
 		}
 		all = errors.Join(all, os.Unsetenv(name))
 	})
 	return all
+}
+
+// setFlag sets a flag to the value of its variable. It strips the error of pflag, which quotes the
+// value, because that may be a secret.
+func setFlag(f *pflag.FlagSet, flag *pflag.Flag, value string) error {
+	if isEmpty(value) {
+		return errors.New("it is empty; give it a value, or unset it")
+	}
+	if flag.Value.Type() == "bool" {
+		value = typed.Bool(value)
+	}
+	err := f.Set(flag.Name, value)
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return invalid.Unwrap()
+	}
+	return err
+}
+
+// isEmpty reports whether a value has only the quotes and spaces that environment files leave.
+func isEmpty(value string) bool { return typed.Value(value) == "" }
+
+func variableError(name string, cause error) error {
+	return fmt.Errorf("%w: environment variable %s: %w", ErrUsage, name, cause)
 }
 
 // inheritedEnv is the environment variable that passes an encoded Config to a child process. Unlike
@@ -85,57 +151,4 @@ func (c *Config) Inherit() error {
 // because a container image may store its version in PAXOSKV_VERSION.
 func settableFromEnv(flag *pflag.Flag) bool {
 	return !flag.Hidden && flag.Name != "help" && flag.Name != "version"
-}
-
-// serviceVariable matches the variables that Kubernetes injects for a service, whose name may begin
-// with paxoskv.
-var serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT.*)$|_PORT_[0-9]+_(TCP|UDP|SCTP).*$`)
-
-func isServiceVariable(name, value string) bool {
-	return serviceVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
-}
-
-// Doubts returns a warning for each variable that resembles a flag's variable but is not one, and
-// for an invalid ERL_EPMD_PORT. A misspelling could otherwise start a node without its data
-// directory. flags lists the flags of all commands.
-func Doubts(environment, flags []string) (lines []string) {
-	for _, variable := range environment {
-		name, value, _ := strings.Cut(variable, "=")
-		if port := strings.TrimSpace(value); name == epmd.PortEnv && port != "" && port != fmt.Sprint(epmd.Port()) {
-			lines = append(lines, fmt.Sprintf("%q is not a port, so %d is used", variable, epmd.Port()))
-		}
-		if !strings.HasPrefix(letters(name), letters(EnvPrefix)) || name == EnvOf("version") || name == EnvOf("lock-token") || isServiceVariable(name, value) ||
-			slices.ContainsFunc(flags, func(flag string) bool { return EnvOf(flag) == name }) {
-			continue
-		}
-		nearest := slices.MaxFunc(flags, func(a, b string) int { return similarity(name, EnvOf(a)) - similarity(name, EnvOf(b)) })
-		lines = append(lines, fmt.Sprintf("ignoring unknown variable %q; the closest known one is %s", name, EnvOf(nearest)))
-	}
-	slices.Sort(lines)
-	return lines
-}
-
-// similarity scores two names by the length of their common prefix and suffix, minus the length of
-// the rest.
-func similarity(a, b string) int {
-	a, b = letters(a), letters(b)
-	begin, end, shorter := 0, 0, min(len(a), len(b))
-	for begin < shorter && a[begin] == b[begin] {
-		begin++
-	}
-	for end < shorter-begin && a[len(a)-1-end] == b[len(b)-1-end] {
-		end++
-	}
-	return 3*(begin+end) - len(a) - len(b)
-}
-
-// letters returns the letters of name in upper case, so that comparisons ignore case and
-// separators.
-func letters(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r < 'A' || r > 'Z' {
-			return -1
-		}
-		return r
-	}, strings.ToUpper(name))
 }

@@ -24,7 +24,7 @@ var (
 	spacedUnit   = regexp.MustCompile(`(\d)\s+(\pL+(?:[\s,"']|$))`)
 )
 
-// setLimits parses a list such as key=1K,value=2M.
+// setLimits parses a list such as key=1K,value=2M, and adds it to the limits that are set.
 func (c *Config) setLimits(s string) error {
 	limits := typed.List(spacedUnit.ReplaceAllString(spacedEquals.ReplaceAllString(s, "="), "$1$2"))
 	for _, part := range limits {
@@ -36,6 +36,9 @@ func (c *Config) setLimits(s string) error {
 		n, err := typed.Size(size)
 		if err != nil {
 			return fmt.Errorf("the limit %s: %w", name, err)
+		}
+		if *limit != 0 && *limit != n {
+			return fmt.Errorf("the limit %s is set twice, to %d and to %d bytes; remove one of them", name, *limit, n)
 		}
 		*limit = n
 	}

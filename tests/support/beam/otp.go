@@ -122,7 +122,7 @@ func (o OTP) Command(dir string, epmdPort uint16, name string, args ...string) *
 		name, args = "env", append([]string{path, name}, args...)
 	}
 	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), fmt.Sprintf("ERL_EPMD_PORT=%d", epmdPort), "HOME="+dir, "TMPDIR="+dir, "LC_ALL=C.UTF-8", "ERL_CRASH_DUMP_SECONDS=0")
+	cmd.Env = append(parts.Environ(), fmt.Sprintf("ERL_EPMD_PORT=%d", epmdPort), "HOME="+dir, "TMPDIR="+dir, "LC_ALL=C.UTF-8", "ERL_CRASH_DUMP_SECONDS=0")
 	return cmd
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // SelectEnv is the environment variable that selects one of the mutants in a combined program.
-const SelectEnv = "PAXOSKV_MUTANT"
+// It lacks the prefix of the other variables, because it must reach the nodes that a test starts.
+const SelectEnv = "SELECTED_MUTANT"
 
 // Combine returns edits that put many mutants into one program, so that they are compiled once
 // (mutant schemata). Each function that a mutant changes is copied, and its name goes to a function

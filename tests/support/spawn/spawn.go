@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // Process is a running program with pipes to its standard streams.
@@ -72,7 +74,7 @@ func (s Starter) Run(cmd *exec.Cmd) (out, errs string, status int, err error) {
 	return stdout.String(), stderr.String(), cmd.ProcessState.ExitCode(), nil
 }
 
-// Start starts a program with additional environment.
+// Start starts a program with additional environment, and without the variables of the test suites.
 func Start(on Starter, l *Logs, path string, args, env []string) (*Process, error) {
 	inRead, inWrite, err := os.Pipe()
 	if err != nil {
@@ -83,7 +85,7 @@ func Start(on Starter, l *Logs, path string, args, env []string) (*Process, erro
 		return nil, errors.Join(err, inRead.Close(), inWrite.Close())
 	}
 	cmd := exec.Command(path, args...)
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = append(parts.Environ(), env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = inRead, outWrite, l
 	cmd.SysProcAttr = attributes()
 	cmd.WaitDelay = 5 * time.Second
