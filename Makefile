@@ -22,8 +22,10 @@ FUZZTIME ?= 60s
 VERSION ?= $(shell git describe --tags --match "v*" --always --dirty)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
-# The rotating parts that a run omits. Only .ci/run sets it.
+# The parts of .ci/conditional-parts that a run omits. Only .ci/run sets it.
 PAXOSKV_OMIT ?=
+# The directories of a list that this run does not omit.
+selected = $(filter-out $(PAXOSKV_OMIT:%=./%),$1)
 
 # The tests on real nodes.
 SUITES = ./tests/clients ./tests/nodes ./tests/command ./tests/releases ./tests/entities
@@ -71,7 +73,7 @@ check: ## every test, also those that take long; PAXOSKV_REQUIRE=all for those t
 # Their results do not depend on how long they take.
 SEARCHES = ./tests/sim ./tests/explore ./internal/node/disk/seglog ./tests/entitymodel ./internal/node/disk/tree ./internal/paxos/acceptor
 searches: ## the tests that only compute: the simulator, the model checkers and the storage
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(filter-out $(PAXOSKV_OMIT:%=./%),$(SEARCHES))
+	$(if $(call selected,$(SEARCHES)),$(GOTEST) -count=1 -vet=off -ldflags=-w -timeout 90m $(call selected,$(SEARCHES)))
 
 # The tests that run in real time. EXCEPT lists directories to leave out, and SKIP matches tests.
 check-timed: check-waiting check-busy
@@ -81,7 +83,7 @@ SKIP = ^TestBuild
 # other. What takes longest begins first.
 BUSY = ./tests/clients ./tests/nodes ./tests/releases ./tests/entities ./tests/chaos ./tests/chaos/damaged ./tests/chaos/lasting ./tests/manual ./dist ./tests/command ./tests/idioms
 check-busy:
-	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(BUSY)
+	$(GOTEST) -count=1 -vet=off -ldflags=-w -p 2 -parallel 4 -timeout 30m -skip '$(SKIP)' $(call selected,$(BUSY))
 
 # Each package may have two busy threads. With more packages at once, a call can exceed its default
 # timeout on a slow machine.
@@ -102,10 +104,10 @@ SHARING = ./cmd/node ./internal/store/bucket ./internal/node/disk ./internal/nod
 ERGO_RACES = -gcflags=github.com/ergo-services/ergo/node=-race=false
 race-%: export GOFLAGS := $(GOFLAGS) $(ERGO_RACES)
 race-%: export CGO_ENABLED := 1
-race: race-build race-quick race-entities race-sim ## the quick tests under the race detector
+race: race-build race-quick race-entities $(if $(call selected,./tests/sim),race-sim) ## the quick tests under the race detector
 
 race-build:
-	$(GO) list -race -test -export $(SHARING) ./tests/entities ./tests/sim >/dev/null
+	$(GO) list -race -test -export $(SHARING) ./tests/entities $(call selected,./tests/sim) >/dev/null
 
 race-quick:
 	PAXOSKV_QUICK=race $(GOTEST) -count=1 -race -vet=off -ldflags=-w -p 3 -parallel 4 -timeout 20m $(SHARING)
@@ -137,10 +139,10 @@ release: ## archives for PLATFORMS, with checksums, in bin/release
 ergosuite: ## ergo's own multi-node tests with each start function; needs network namespaces
 	$(GO) run -ldflags=-w ./tests/ergosuite
 
-released: api ## whether all that used a release works with this tree; needs the history of the repository, and Elixir
+released: api ## whether what used the last release works with this tree; needs the history of the repository, and Elixir
 	PAXOSKV_REQUIRE=history,erlang,elixir $(GOTEST) -count=1 -timeout 20m $(SUITES) -run 'Release|Upgrade'
 
-api: ## the first part of that: whether programs still compile
+api: ## the first part of that: whether the changelog names each break of the Go API
 	./.ci/api
 
 vuln: ## known vulnerabilities; needs the vulnerability database
@@ -231,5 +233,5 @@ memory: ## the memory of three nodes after each of 20 equal periods of work
 ci: ## what CI runs, or only STEPS; .ci/run --list names them
 	./.ci/run $(STEPS)
 
-ci-full: ## the same with every part that CI runs in rotation
+ci-full: ## the same with every part, also those that the change does not touch
 	CI_FULL=true ./.ci/run $(STEPS)

@@ -23,6 +23,16 @@ run() {
 	done
 }
 
+omits() { [[ " ${PAXOSKV_OMIT:-} " == *" $1 "* ]]; } # omits PART, of .ci/conditional-parts
+
+# omit_step PART... succeeds if the run omits all these parts. The running step then counts as not
+# run.
+omit_step() {
+	local part
+	for part; do omits "$part" || return 1; done
+	echo "this run omits $*" >"$scratch/$step.omitted"
+}
+
 # start_background STEP... runs steps in a process group of their own. Any other process preempts
 # one with the policy SCHED_IDLE, so they do not delay the tests. Each prints its output at its end.
 start_background() {
@@ -62,7 +72,7 @@ summarize() {
 	local step status=0
 	printf '\n== summary after %d s\n' $SECONDS
 	for step; do result_of "$step"; done
-	[ -z "${PAXOSKV_OMIT:-}" ] || echo "omitted by the rotation: $PAXOSKV_OMIT; make ci-full runs them"
+	[ -z "${PAXOSKV_OMIT:-}" ] || echo "omitted parts, which make ci-full runs: $PAXOSKV_OMIT" | fold -sw 100
 	for step; do
 		! has_passed "$step" || continue
 		status=1

@@ -6,7 +6,7 @@ on:
   pull_request:
   workflow_call:
     inputs:
-      full: # with every part that otherwise runs in rotation
+      full: # with every part of .ci/conditional-parts
         type: boolean
         default: false
 

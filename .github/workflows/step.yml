@@ -12,7 +12,7 @@ on:
       seed: # derived from the commit if empty
         type: string
         default: ""
-      full: # with every part that otherwise runs in rotation
+      full: # with every part of .ci/conditional-parts
         type: boolean
         default: false
 
@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the compatibility tests build earlier releases
+          fetch-depth: 0 # for the base of the change, and to build the last release
           persist-credentials: false
       - name: Trust the checkout, which belongs to another user
         run: git config --system --add safe.directory '*'

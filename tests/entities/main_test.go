@@ -66,6 +66,9 @@ func TestScenarios(t *testing.T) {
 			if name != "Go" {
 				beam.Need(t, beam.Erlang)
 			}
+			if name != "Go" && name != "Erlang" {
+				parts.MixedHosts.SkipIfOmitted(t)
+			}
 			parts.Long(t)
 			t.Parallel()
 			s := startStore(t)

@@ -30,8 +30,8 @@ type packageRun struct {
 	suspects map[string]bool
 }
 
-// collect reads the events of go test. It prints the result of each package, the tests that the
-// rotation has skipped and the output of the failures, or with verbose all output.
+// collect reads the events of go test. It prints the result of each package, the tests of
+// omitted parts and the output of the failures, or with verbose all output.
 func collect(events io.Reader, console io.Writer, verbose bool) (failures []failure, err error) {
 	running, buildOutput := make(map[string]*packageRun), make(map[string]string)
 	for lines := bufio.NewReader(events); ; {
@@ -93,13 +93,25 @@ func (p *packageRun) result(passed bool) string {
 	return p.outputOf(func(string) bool { return true })
 }
 
-// omissions returns a line for each test or subtest that the rotation has skipped.
+// omissions returns a line for each test of an omitted part. Subtests share the line of their test,
+// because there are hundreds of mutants.
 func (p *packageRun) omissions() string {
-	var lines []string
+	type omission struct{ test, part string }
+	skipped := make(map[omission][]string)
 	for _, e := range p.events {
 		if _, part, found := strings.Cut(e.Output, parts.OmittedPrefix); found {
-			lines = append(lines, fmt.Sprintf("    %s %s%s", e.Test, parts.OmittedPrefix, part))
+			test, _, _ := strings.Cut(e.Test, "/")
+			o := omission{test, part}
+			skipped[o] = append(skipped[o], e.Test)
 		}
+	}
+	var lines []string
+	for o, tests := range skipped {
+		subject := tests[0]
+		if len(tests) > 1 {
+			subject = fmt.Sprintf("%s: %d subtests", o.test, len(tests))
+		}
+		lines = append(lines, fmt.Sprintf("    %s %s%s", subject, parts.OmittedPrefix, o.part))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "")

@@ -33,7 +33,7 @@ func TestPasses(t *testing.T) { t.Log("noise") }
 
 func TestSkips(t *testing.T) {
 	t.Run("slow", func(t *testing.T) { t.Skip("noise") })
-	t.Run("old", func(t *testing.T) { t.Skip("` + parts.OmittedPrefix + `old-releases") })
+	t.Run("old", func(t *testing.T) { t.Skip("` + parts.OmittedPrefix + `archives") })
 }
 
 func TestFails(t *testing.T) {
@@ -81,7 +81,7 @@ func TestOmittedTestsAreListed(t *testing.T) {
 	console, entries, err := runSample(t, ".", "-run", "Skips")
 	require.NoError(t, err)
 	require.Empty(t, entries)
-	require.Regexp(t, `^ok\s+sample.*\n +TestSkips/old skipped: .* omits old-releases\n$`, console)
+	require.Regexp(t, `^ok\s+sample.*\n +TestSkips/old skipped: .* omits archives\n$`, console)
 }
 
 func TestEachFailureHasItsOutputAndCommand(t *testing.T) {

@@ -17,6 +17,8 @@ unset PAXOSKV_OMIT # the run of CI that executes this test may have set it
 step_good() { echo noise; }
 step_idle() { chrt --pid $BASHPID | grep SCHED_IDLE; }
 step_offline() { echo unreachable >"$scratch/offline.omitted"; }
+step_one() { omit_step archives || false; }
+step_both() { omit_step archives cross-builds || true; }
 step_script() { echo cause; false; echo noise; }
 step_tests() { echo noise; echo TestBroken >>"$TEST_REPORT"; exit 2; }
 `
@@ -50,8 +52,8 @@ func TestOmittedStepIsNotReportedAsPassed(t *testing.T) {
 	require.Regexp(t, `offline +NOT RUN: unreachable\n$`, summary)
 }
 
-func TestSummaryListsPartsThatRotationOmits(t *testing.T) {
-	summary, err := summaryOf(t, "PAXOSKV_OMIT='ergosuite old-releases'; run offline; summarize offline")
+func TestSummaryListsOmittedParts(t *testing.T) {
+	summary, err := summaryOf(t, "PAXOSKV_OMIT='ergosuite archives'; run one both; summarize one both")
 	require.NoError(t, err)
-	require.Contains(t, summary, "omitted by the rotation: ergosuite old-releases;")
+	require.Regexp(t, `one +NOT RUN: this run omits archives\nboth +passed.*\nomitted parts.*: ergosuite archives\n$`, summary)
 }

@@ -1,6 +1,6 @@
 // Package parts skips optional tests and logs the reason: tests that need more than Go unless
 // PAXOSKV_REQUIRE selects them, slow tests in "make test", repetitions in "make race", and the
-// rotating parts that a run of CI omits.
+// conditional parts that a run of CI omits.
 package parts
 
 import (

@@ -1,4 +1,4 @@
-package rotation
+package scripts
 
 import (
 	"fmt"
@@ -16,12 +16,11 @@ import (
 )
 
 const (
-	sampleParts = "all_parts=(go.mod)\npart code '*.go'\npart manual manual\n"
-	period      = 4
+	sampleParts = "part code '*.go'\npart manual manual\npart nightly\n"
 	day         = 24 * time.Hour
 )
 
-// repository is a temporary git repository with .ci/rotation and sampleParts.
+// repository is a temporary git repository with .ci/selection and sampleParts.
 type repository struct {
 	t   *testing.T
 	dir string
@@ -34,10 +33,10 @@ func newRepository(t *testing.T) *repository {
 	parts.Need(t, parts.History)
 	t.Parallel()
 	r := &repository{t: t, dir: t.TempDir(), now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}
-	script, err := os.ReadFile(repo.Path(".ci/rotation"))
+	script, err := os.ReadFile(repo.Path(".ci/selection"))
 	require.NoError(t, err)
-	r.write(".ci/rotation", string(script))
-	r.write(".ci/rotating-parts", sampleParts)
+	r.write(".ci/selection", string(script))
+	r.write(".ci/conditional-parts", sampleParts)
 	r.run("git", "init", "-b", "main")
 	r.commit("go.mod", "a/a.go", "manual/page.txt")
 	r.now = r.now.Add(2 * day)
@@ -72,10 +71,10 @@ func (r *repository) commit(files ...string) {
 }
 
 func (r *repository) changed(paths ...string) []string {
-	return strings.Fields(r.run(append([]string{"bash", ".ci/rotation", "changed"}, paths...)...))
+	return strings.Fields(r.run(append([]string{"bash", ".ci/selection", "changed"}, paths...)...))
 }
 
-func (r *repository) decisions() string { return r.run("bash", ".ci/rotation") }
+func (r *repository) decisions() string { return r.run("bash", ".ci/selection") }
 
 func TestChangeWithoutBaseIsThatOfOneDay(t *testing.T) {
 	r := newRepository(t)
@@ -125,48 +124,58 @@ func TestAllFilesAreChangedIfBaseIsMissing(t *testing.T) {
 	require.Equal(t, all, r.changed())
 }
 
-func TestUntouchedPartRunsOnceInEachPeriod(t *testing.T) {
+func TestPartRunsOnlyIfTouchedOrInFullRun(t *testing.T) {
 	r := newRepository(t)
-	r.commit("a/a.go")
-	var all string
-	for range period {
-		r.commit("unrelated")
-		all += r.decisions()
-	}
-	for pattern, count := range map[string]int{
-		"runs code a/a.go has changed":        period,
-		"runs manual this commit is its turn": 1,
-		"omitted manual untouched":            period - 1,
-	} {
-		require.Equal(t, count, strings.Count(strings.Join(strings.Fields(all), " "), pattern), "%s in\n%s", pattern, all)
-	}
+	r.commit("a/a.go", "unrelated")
+	require.Regexp(t, `^runs +code +a/a.go has changed .*\nomitted +manual .*\nomitted +nightly .*\n$`, r.decisions())
+	r.env = []string{"CI_FULL=true"}
+	require.Regexp(t, `^runs +code .*\nruns +manual .*\nruns +nightly .*\n$`, r.decisions())
 }
 
-func TestCommonPathAndFullRunOmitNothing(t *testing.T) {
+func TestSearchRunsIfAnythingThatItImportsChanges(t *testing.T) {
 	r := newRepository(t)
+	sources := map[string]string{
+		".ci/conditional-parts": "part search $(imports ./search)\n",
+		"go.mod":                "module sample\ngo 1.24\n",
+		"search/search_test.go": "package search\nimport _ \"sample/a\"\n",
+		"a/a.go":                "package a\nimport _ \"sample\"\n",
+		"a/nested/nested.go":    "package nested\n",
+		"root.go":               "package sample\nimport _ \"embed\"\n//go:embed table.txt\nvar table string\n",
+		"table.txt":             "table",
+	}
+	for file, text := range sources {
+		r.write(file, text)
+	}
 	r.commit()
-	require.Regexp(t, `^omitted +code .*\nomitted +manual .*\n$`, r.decisions())
-	r.env = []string{"CI_FULL=true"}
-	require.Regexp(t, `^runs +code .*\nruns +manual .*\n$`, r.decisions())
-	r.env = nil
-	r.write("go.mod", "edited")
-	require.Regexp(t, `^runs +code +go.mod .*\nruns +manual +go.mod .*\n$`, r.decisions())
+	r.env = []string{"CI_BASE=HEAD", "GOCACHE=" + t.TempDir(), "GOPATH=" + t.TempDir()}
+	for file, verdict := range map[string]string{
+		"search/search_test.go": "runs", "search/testdata/seed": "runs", "a/a.go": "runs", "root.go": "runs",
+		"table.txt": "runs", "go.mod": "runs", "a/nested/nested.go": "omitted", "README.md": "omitted",
+	} {
+		r.write(file, sources[file]+"\n")
+		require.Regexp(t, "^"+verdict+" +search ", r.decisions(), file)
+		r.commit()
+	}
+
+	r.write("a/a.go", "package a\nimport _ \"sample/missing\"\n")
+	require.Regexp(t, `(?m)^runs +search `, r.decisions(), "the imports are unknown")
 }
 
 // After a move, a stale path would silently stop touching its part, and a stale name would omit
 // nothing.
 func TestTableMatchesRepository(t *testing.T) {
 	parts.Need(t, parts.History)
-	cmd := exec.Command("bash", "-efc", `part() {
+	cmd := exec.Command("bash", "-efc", `imports() { echo "${@%/...}"; }
+	part() {
 		echo "$1"
-		git ls-files --error-unmatch -- "${@:2}" "${all_parts[@]}" >/dev/null
-		[[ $1 != */* ]] || ls -d "$1" >/dev/null
+		git ls-files --error-unmatch -- "${@:2}" >/dev/null
+		[[ $1 != */* ]] || ls -d "${1#mutants:}" >/dev/null
 	}
-	. .ci/rotating-parts`)
+	. .ci/conditional-parts`)
 	cmd.Dir = repo.Path(".")
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "correct .ci/rotating-parts: %s", out)
-	for _, part := range []parts.Rotating{parts.OldReleases, parts.ClientBuilds, parts.ElixirStore, parts.MiddleOTP} {
+	require.NoError(t, err, "correct .ci/conditional-parts: %s", out)
+	for _, part := range []parts.Conditional{parts.ClientBuilds, parts.ElixirStore, parts.MiddleOTP, parts.NewestOTP, parts.MixedHosts} {
 		require.Contains(t, strings.Fields(string(out)), string(part))
 	}
 }

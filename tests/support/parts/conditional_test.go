@@ -9,9 +9,9 @@ import (
 func TestOnlyOmittedPartIsSkipped(t *testing.T) {
 	t.Setenv(requireEnv, "all")
 	for omitted, want := range map[string]bool{
-		"": true, "middle-otp": true, "very-old-releases": true, "old-releases": false, "ergosuite old-releases": false,
+		"": true, "middle-otp": true, "all-client-builds": true, "client-builds": false, "ergosuite client-builds": false,
 	} {
 		t.Setenv(OmitEnv, omitted)
-		require.Equal(t, want, runs(t, OldReleases.SkipIfOmitted), omitted)
+		require.Equal(t, want, runs(t, ClientBuilds.SkipIfOmitted), omitted)
 	}
 }

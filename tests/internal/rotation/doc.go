@@ -1,2 +1,0 @@
-// Package rotation has the tests of .ci/rotation, which decides what a run of CI omits.
-package rotation
