@@ -47,25 +47,39 @@ type OTP struct {
 	root string
 	// prefix is the directory of an installation on the host that is not on the PATH.
 	prefix string
+	// replaces is set if this is the oldest installation, as the substitute for that of a part
+	// which this run of CI omits.
+	replaces parts.Conditional
 }
 
-// middleRelease is that of the installation in the chroot.
-const middleRelease = "27"
+// oldest is the installation on the PATH.
+var oldest = OTP{Release: "25"}
 
 // All returns the installations that the tests run on: OTP 25, OTP 27, and the rest of Ends.
 func All() []OTP {
-	return slices.Insert(Ends(), 1, OTP{Release: middleRelease, root: directory(trixieEnv, "paxoskv-trixie")})
+	middle := OTP{Release: "27", root: directory(trixieEnv, "paxoskv-trixie")}
+	return slices.Insert(Ends(), 1, middle.unlessOmitted(parts.MiddleOTP))
 }
 
 // Ends returns the oldest and the newest installation, and those that PAXOSKV_OTP adds.
 func Ends() []OTP {
-	ends := []OTP{{Release: "25"}, newest()}
+	ends := []OTP{oldest, newest().unlessOmitted(parts.NewestOTP)}
 	for part := range strings.SplitSeq(os.Getenv(extraOTPEnv), ",") {
 		if release, root, found := strings.Cut(part, "="); found {
 			ends = append(ends, OTP{Release: release, root: root})
 		}
 	}
 	return ends
+}
+
+// unlessOmitted returns o, or the oldest installation if this run of CI omits the part, so that a
+// test with nodes of two releases still runs. The substitute has a Release of its own, because tests
+// derive the names of nodes from it.
+func (o OTP) unlessOmitted(part parts.Conditional) OTP {
+	if !part.IsOmitted() {
+		return o
+	}
+	return OTP{Release: oldest.Release + "for" + o.Release, replaces: part}
 }
 
 // newest returns the installation from conda-forge. If it is missing, Dir fails.
@@ -87,16 +101,14 @@ func directory(env, name string) string {
 // and show little.
 func Each(t *testing.T, f func(t *testing.T, o OTP)) {
 	for _, o := range Ends() {
-		t.Run("OTP"+o.Release, func(t *testing.T) { f(t, o) })
+		o.Run(t, f)
 	}
 }
 
-// Run runs one of the subtests for All. It skips that for OTP 27 if this run of CI omits it.
+// Run runs one of the subtests for All. It skips that of an installation which this run omits.
 func (o OTP) Run(t *testing.T, f func(t *testing.T, o OTP)) {
 	t.Run("OTP"+o.Release, func(t *testing.T) {
-		if o.Release == middleRelease {
-			parts.MiddleOTP.SkipIfOmitted(t)
-		}
+		o.replaces.SkipIfOmitted(t)
 		f(t, o)
 	})
 }
