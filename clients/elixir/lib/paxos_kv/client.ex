@@ -32,9 +32,9 @@ defmodule PaxosKV.Client do
   ## Connecting to the cluster
 
   Your node must be distributed (`iex --name`, `Node.start/2`) and share the store's cookie. The
-  client sends requests to one node of the store, and fails over to another. It selects among the
-  connected nodes and the configured ones. Configure them in your supervision tree, before the
-  children that use the store:
+  client sends requests to one node of the store, and fails over to another. It stays with the
+  cluster of the configured nodes, or without any, with the first cluster that it is connected to.
+  Configure the nodes in your supervision tree, before the children that use the store:
 
       children = [
         {PaxosKV.Client, nodes: [:"node1@127.0.0.1", :"node2@127.0.0.1"], wait: 10_000},
@@ -245,6 +245,7 @@ defmodule PaxosKV.Client do
     Application.put_env(:paxos_kv, :nodes, Enum.uniq(known ++ nodes))
 
     with {:ok, _} <- Application.ensure_all_started(:paxos_kv),
+         :ok <- if(nodes -- known == [], do: :ok, else: :paxos_kv_finder.search_again()),
          :ok <- wait(options[:wait]) do
       :ignore
     end

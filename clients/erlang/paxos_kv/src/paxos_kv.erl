@@ -896,7 +896,7 @@ start_bucket(Bucket) ->
 %% the bucket.
 -spec start_bucket(atom() | string() | binary(), options()) -> ok | {error, reason()}.
 start_bucket(Bucket, Options) ->
-    case {paxos_kv_options:read(watch, [{bucket, Bucket}]), nodes(Options)} of
+    case {paxos_kv_options:read(watch, [{bucket, Bucket}]), own_nodes(Options)} of
         {{ok, #{wire := [{bucket, Name}]}}, {ok, Nodes}} ->
             Start = fun(Node) ->
                         request(command, {start_bucket, Name}, with_option(at, Node, Options))
@@ -907,6 +907,28 @@ start_bucket(Bucket, Options) ->
         {Error, _} ->
             Error
     end.
+
+%% Returns the store's nodes, without peers that belong to another cluster than the serving node.
+own_nodes(Options) ->
+    case {cluster(report, Options), nodes(Options)} of
+        {{ok, Report}, {ok, Nodes}} ->
+            {ok, [Node || Node <- Nodes, not is_foreign(Node, Report, Options)]};
+        {{ok, _}, Error} ->
+            Error;
+        {Error, _} ->
+            Error
+    end.
+
+%% Only a node that has detected another cluster can have a peer in it.
+is_foreign(Node, #{foreign := [_ | _] = Foreign}, Options) ->
+    case cluster(report, with_option(at, Node, Options)) of
+        {ok, #{cluster := Cluster}} ->
+            lists:member(Cluster, Foreign);
+        {error, _} ->
+            false
+    end;
+is_foreign(_, _, _) ->
+    false.
 
 %% Combines the results of two nodes: indeterminate outweighs any other error, and an error
 %% outweighs ok.

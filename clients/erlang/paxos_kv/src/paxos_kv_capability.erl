@@ -39,8 +39,8 @@ check(Node, Capability, Timeout) ->
             unknown
     end.
 
-%% @doc Returns a peer of the node Old that has a capability, preferably one with a quorum. The
-%% result is unknown if Old does not list its peers in time.
+%% @doc Returns a peer of the node Old in the client's cluster that has a capability, preferably one
+%% with a quorum. The result is unknown if Old does not list its peers in time.
 -spec find(node(), atom(), non_neg_integer()) -> {ok, node()} | none | unknown.
 find(Old, Capability, Timeout) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
@@ -54,15 +54,24 @@ find(Old, Capability, Timeout) ->
             unknown
     end.
 
-%% Returns a function that exits by the deadline: with Node's reply to quorum if Node has the
-%% capability, and otherwise with false.
+%% Returns a function that exits by the deadline: with Node's reply to quorum if Node is
+%% suitable, and otherwise with false.
 -spec prober(node(), atom(), paxos_kv_retry:deadline()) -> fun(() -> no_return()).
 prober(Node, Capability, Deadline) ->
     Left = fun() -> paxos_kv_retry:left(Deadline) end,
     fun() ->
         exit(paxos_kv_search:connect(Node, Left()) andalso
                  check(Node, Capability, Left()) =:= supported andalso
+                 is_own(Node, Left()) andalso
                  paxos_kv_call:request({?SERVICE, Node}, quorum, Left()))
+    end.
+
+is_own(Node, Timeout) ->
+    case paxos_kv_pin:identify(Node, Timeout) of
+        {ok, Identity} ->
+            paxos_kv_pin:is_own(Node, Identity);
+        unknown ->
+            false
     end.
 
 collect(Probes, Best) when map_size(Probes) =:= 0 ->

@@ -17,6 +17,7 @@
          find/2,
          find/3,
          selected/0,
+         search_again/0,
          subscribe/1,
          unsubscribe/1]).
 
@@ -94,6 +95,12 @@ find(Lost, How, Timeout) ->
 selected() ->
     persistent_term:get(?NODE, undefined).
 
+%% @doc Discards the selected node after a change of the configured nodes, so that the next request
+%% waits for a search among them.
+-spec search_again() -> ok | {error, timeout | not_started}.
+search_again() ->
+    call(search_again, 5000, timeout).
+
 %% @doc Subscribes a process to quorum_reached and quorum_lost.
 -spec subscribe(pid()) -> ok | {error, timeout | not_started}.
 subscribe(Pid) when is_pid(Pid) ->
@@ -124,7 +131,8 @@ call(Request, Timeout, TimeoutReason) ->
 init([]) ->
     process_flag(trap_exit, true),
     ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
-    {ok, search(undefined, #state{})}.
+    %% A finder that was killed has left its node, which nothing monitors.
+    {ok, search(undefined, select(undefined, #state{}))}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
     {reply, term(), #state{}} | {noreply, #state{}}.
@@ -136,6 +144,8 @@ handle_call({find, Lost, RetryUntil}, From, #state{waiting = Waiting} = S) ->
      search(Lost,
             select(undefined,
                    S#state{waiting = [{From, RetryUntil} | Waiting], backoff = ?MIN_BACKOFF}))};
+handle_call(search_again, _, S) ->
+    {reply, ok, search(undefined, select(undefined, S#state{searching = false}))};
 handle_call({subscribe, Pid}, _, S) ->
     #state{subscribers = Others} = remove_subscriber(Pid, S),
     notify([Pid], S#state.quorum),
@@ -158,6 +168,9 @@ handle_info({'EXIT', Searcher, _}, #state{searcher = Searcher, node = Node} = S)
     {noreply, search(Node, select(undefined, S#state{searching = false}))};
 handle_info({nodeup, _, _}, #state{quorum = false} = S) ->
     {noreply, search(undefined, S)};
+%% No searcher monitors the node during a search, and its name may return in another cluster.
+handle_info({nodedown, Node, _}, #state{node = Node} = S) ->
+    {noreply, search(Node, select(undefined, S))};
 handle_info({'DOWN', _, process, Pid, _}, S) ->
     {noreply, remove_subscriber(Pid, S)};
 handle_info(_, S) ->

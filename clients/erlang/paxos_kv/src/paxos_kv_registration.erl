@@ -12,6 +12,7 @@
 -include_lib("kernel/include/logger.hrl").
 
 -export([register/3,
+         register_in/4,
          start/3,
          unregister/3,
          confirm/1]).
@@ -82,14 +83,8 @@ register(Name, Pid, Timeout) when is_pid(Pid) ->
     end.
 
 register_remotely(Name, Pid, Deadline) ->
-    Wait = paxos_kv_retry:left(if
-                                   Deadline =:= infinity ->
-                                       infinity;
-                                   true ->
-                                       Deadline + ?REPLY_MARGIN
-                               end),
     try
-        erpc:call(node(Pid), ?MODULE, register, [Name, Pid, paxos_kv_retry:left(Deadline)], Wait)
+        call_register(Name, Pid, Deadline)
     catch
         %% A paused node runs the request when it resumes.
         error:{erpc, Reason} when Reason =:= timeout; Reason =:= noconnection ->
@@ -101,6 +96,45 @@ register_remotely(Name, Pid, Deadline) ->
             {error, not_started};
         _:_ ->
             {error, indeterminate}
+    end.
+
+call_register(Name, Pid, Deadline) ->
+    Cluster = cluster(Deadline),
+    Wait = paxos_kv_retry:left(if
+                                   Deadline =:= infinity ->
+                                       infinity;
+                                   true ->
+                                       Deadline + ?REPLY_MARGIN
+                               end),
+    Arguments = [Name, Pid, paxos_kv_retry:left(Deadline)],
+    try
+        erpc:call(node(Pid), ?MODULE, register_in, [Cluster | Arguments], Wait)
+    catch
+        error:{exception, undef, _} ->
+            erpc:call(node(Pid), ?MODULE, register, Arguments, Wait) % a client of release 0.7
+    end.
+
+%% @doc Registers a local process for a caller on another node, unless the two clients use different
+%% clusters. The caller then registers it, as if this node lacked the application.
+-spec register_in(paxos_kv_pin:id() | none | not_started, term(), pid(), timeout()) ->
+    ok | {error, {taken, pid()} | paxos_kv:reason()}.
+register_in(Cluster, Name, Pid, Timeout) ->
+    Deadline = paxos_kv_retry:deadline(Timeout),
+    case Cluster =:= not_started orelse is_binary(Cluster) andalso Cluster =:= cluster(Deadline) of
+        true ->
+            register_locally(Name, Pid, Deadline);
+        false ->
+            {error, not_started}
+    end.
+
+%% Returns the client's cluster. Before the first request, that needs a search.
+cluster(Deadline) ->
+    case paxos_kv_pin:cluster() =:= none andalso
+             paxos_kv_finder:find(undefined, once, paxos_kv_retry:left(Deadline)) of
+        {error, not_started} ->
+            not_started;
+        _ ->
+            paxos_kv_pin:cluster()
     end.
 
 register_locally(Name, Pid, Deadline) ->

@@ -1,5 +1,6 @@
 %% @private Searches for a store node, and listens to the selected one. Both run in a process of
-%% their own, so that paxos_kv_finder never waits for another node.
+%% their own, so that paxos_kv_finder never waits for another node. It selects only among the nodes
+%% that paxos_kv_pin admits.
 %%
 %% A key that is tied to a local process stays live only while a quorum of members is connected to
 %% this node, and store nodes do not dial clients. The search therefore also connects to every node
@@ -10,7 +11,6 @@
 
 -export([start/2,
          search/1,
-         configured/0,
          connect/2,
          why_not_connected/1,
          speaks_tls/2]).
@@ -41,7 +41,8 @@
 
 %% @doc Starts a linked process that sends {Pid, found()} after its search, and on each change of
 %% that node's quorum. It exits normally when the next search is due, and abnormally when the node's
-%% cluster service is down or the node refuses requests because it is stopping.
+%% cluster service is down, the node refuses requests because it is stopping, or the client may not
+%% use the node any longer.
 -spec start(node() | undefined, Backoff :: pos_integer()) -> pid().
 start(Lost, Backoff) ->
     Arguments = [{self(), Lost, Backoff}],
@@ -51,10 +52,13 @@ start(Lost, Backoff) ->
 %% monitors this process.
 -spec init({pid(), node() | undefined, pos_integer()}) -> no_return().
 init({Finder, Lost, Backoff}) ->
+    ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
     Found = search(Lost),
-    Finder ! {self(), Found},
+    ok = net_kernel:monitor_nodes(false, [{node_type, all}]),
     case Found of
         {found, Node, Quorum} ->
+            exit_if_disconnected(Node),
+            Finder ! {self(), Found},
             _ = erlang:monitor(process, {?SERVICE, Node}),
             _ = [erlang:send({?SERVICE, Node}, {'$gen_cast', {Request, self()}},
                              [noconnect, nosuspend])
@@ -62,8 +66,18 @@ init({Finder, Lost, Backoff}) ->
             S = #state{finder = Finder, node = Node, quorum = Quorum, timeout = Backoff},
             gen_server:enter_loop(?MODULE, [], S, Backoff);
         {none, _} ->
+            Finder ! {self(), Found},
             timer:sleep(Backoff),
             exit(normal)
+    end.
+
+%% A node that has disconnected since its reply may have returned in another cluster.
+exit_if_disconnected(Node) ->
+    receive
+        {nodedown, Node, _} ->
+            exit({shutdown, noconnection})
+    after 0 ->
+        ok
     end.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}, timeout()}.
@@ -75,9 +89,18 @@ handle_cast(_, S) ->
     listen(S).
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}, timeout()} | {stop, term(), #state{}}.
+handle_info(quorum_reached, #state{quorum = true} = S) ->
+    listen(S#state{timeout = ?CONNECT_INTERVAL});
+%% The node may have reached its quorum in its first cluster, or in a new one.
 handle_info(quorum_reached, #state{finder = Finder, node = Node} = S) ->
-    Finder ! {self(), {found, Node, true}},
-    listen(S#state{quorum = true, timeout = ?CONNECT_INTERVAL});
+    Identified = [paxos_kv_pin:identify(Node, ?STEP_TIMEOUT)],
+    case paxos_kv_pin:admit([{Node, true, Identity} || {ok, Identity} <- Identified]) of
+        {[_], _} ->
+            Finder ! {self(), {found, Node, true}},
+            listen(S#state{quorum = true, timeout = ?CONNECT_INTERVAL});
+        {[], _} ->
+            {stop, {shutdown, not_admitted}, S}
+    end;
 handle_info(quorum_lost, #state{finder = Finder, node = Node, quorum = true} = S) ->
     Finder ! {self(), {found, Node, false}},
     {stop, normal, S};
@@ -89,10 +112,12 @@ handle_info({'DOWN', _, process, {?SERVICE, Node}, Reason}, #state{node = Node} 
 handle_info(timeout, #state{node = Node} = S) ->
     %% A separate process, so that notifications are not delayed.
     _ = paxos_kv_spawn:attempt(fun() -> spawn(fun() -> connect_to_peers(Node) end) end),
-    case S#state.quorum of
-        true ->
+    case {paxos_kv_pin:is_outdated(), S#state.quorum} of
+        {true, _} ->
+            {stop, {shutdown, not_admitted}, S};
+        {false, true} ->
             listen(S#state{timeout = ?CONNECT_INTERVAL});
-        false ->
+        {false, false} ->
             {stop, normal, S}
     end;
 handle_info(_, S) ->
@@ -101,15 +126,19 @@ handle_info(_, S) ->
 listen(S) ->
     {noreply, S, S#state.timeout}.
 
-%% @doc Selects a node that has a quorum, or else any node that replies. Lost, the node to replace,
-%% is selected only if no other node is as good.
+%% @doc Selects a node of the client's cluster that has a quorum, or else any that replies. Lost,
+%% the node to replace, is selected only if no other node is as good.
 -spec search(node() | undefined) -> found().
 search(Lost) ->
-    Outcomes = request_each(quorum, configured() ++ nodes(connected), Lost),
-    case [{Quorum, Node =/= Lost, Node}
-          || {Node, {reply, Quorum}} <- Outcomes, is_boolean(Quorum)] of
+    Outcomes = request_each(fun inspect/1, paxos_kv_pin:seeds() ++ nodes(connected), Lost),
+    {Admitted, Refused} =
+        paxos_kv_pin:admit([{Node, Quorum, Identity}
+                            || {Node, {store, Quorum, Identity}} <- Outcomes]),
+    case [{Quorum, Node =/= Lost, Node} || {Node, Quorum} <- Admitted] of
         [] ->
-            {none, lists:sort([{Node, reason(Outcome)} || {Node, Outcome} <- Outcomes])};
+            Failed = [{Node, reason(Outcome)}
+                      || {Node, Outcome} <- Outcomes, not lists:keymember(Node, 1, Refused)],
+            {none, lists:sort(Refused ++ Failed)};
         Ranked ->
             {Quorum, _, Best} = lists:max(Ranked),
             _ = connect_to_peers(Best),
@@ -121,17 +150,28 @@ reason({failed, Why}) ->
 reason(_) ->
     "does not reply".
 
-%% @doc Returns the nodes in the application environment, which may be a list or a single node.
--spec configured() -> [node()].
-configured() ->
-    lists:flatten([application:get_env(paxos_kv, nodes, [])]).
+%% Requests the quorum before the identity, so that a node with a quorum has a cluster. The quorum
+%% in its report would not show that it is stopping.
+inspect(Node) ->
+    case request(Node, quorum) of
+        {reply, Quorum} when is_boolean(Quorum) ->
+            case paxos_kv_pin:identify(Node, ?STEP_TIMEOUT) of
+                {ok, Identity} ->
+                    {store, Quorum, Identity};
+                unknown ->
+                    unknown
+            end;
+        Outcome ->
+            Outcome
+    end.
 
 %% Connects to every node that Node is connected to, and waits briefly for each to reply to a ping.
 -spec connect_to_peers(node()) -> [{node(), Outcome :: term()}].
 connect_to_peers(Node) ->
     case paxos_kv_call:request({?SERVICE, Node}, nodes, ?STEP_TIMEOUT) of
         {reply, Nodes} when is_list(Nodes) ->
-            request_each(ping, Nodes -- nodes(connected), undefined);
+            request_each(fun(Peer) -> request(Peer, ping) end, Nodes -- nodes(connected),
+                         undefined);
         _ ->
             []
     end.
@@ -147,8 +187,8 @@ connect(Node, Timeout) ->
             false
     end.
 
-%% Sends Request to all nodes at once, and returns their outcomes. It stops waiting as soon as a
-%% node other than Lost reports a quorum.
+%% Calls Request for all nodes at once, and returns their outcomes. It stops waiting as soon as a
+%% node of the client's cluster, other than Lost, reports a quorum.
 request_each(Request, Nodes, Lost) ->
     Pending =
         maps:from_list(
@@ -159,7 +199,7 @@ request_each(Request, Nodes, Lost) ->
     collect(Pending, Lost, paxos_kv_retry:deadline(?STEP_TIMEOUT)).
 
 start_request(Node, Request) ->
-    paxos_kv_spawn:await(fun() -> spawn_monitor(fun() -> exit(request(Node, Request)) end) end).
+    paxos_kv_spawn:await(fun() -> spawn_monitor(fun() -> exit(Request(Node)) end) end).
 
 request(Node, Request) ->
     Connected = connect(Node, infinity),
@@ -178,13 +218,22 @@ collect(Pending, _, _) when map_size(Pending) =:= 0 ->
     [];
 collect(Pending, Lost, Deadline) ->
     receive
-        {'DOWN', Ref, process, _, {reply, true}} when map_get(Ref, Pending) =/= Lost ->
-            [{map_get(Ref, Pending), {reply, true}}];
         {'DOWN', Ref, process, _, Outcome} when is_map_key(Ref, Pending) ->
-            [{map_get(Ref, Pending), Outcome} | collect(maps:remove(Ref, Pending), Lost, Deadline)]
+            {Node, Others} = maps:take(Ref, Pending),
+            case Node =/= Lost andalso has_own_quorum(Node, Outcome) of
+                true ->
+                    [{Node, Outcome}];
+                false ->
+                    [{Node, Outcome} | collect(Others, Lost, Deadline)]
+            end
     after paxos_kv_retry:left(Deadline) ->
         [{Node, unknown} || Node <- maps:values(Pending)]
     end.
+
+has_own_quorum(Node, {store, true, Identity}) ->
+    paxos_kv_pin:is_own(Node, Identity);
+has_own_quorum(_, _) ->
+    false.
 
 %% @doc Returns the likely reason why this node cannot connect to Node, as a predicate of Node.
 -spec why_not_connected(node()) -> string().

@@ -13,7 +13,7 @@
 -spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
 start(_Type, _Args) ->
     Silence = [{silence, Ms} || {ok, Ms} <- [application:get_env(paxos_kv, silence)]],
-    case {lists:all(fun is_atom/1, paxos_kv_search:configured()),
+    case {lists:all(fun is_atom/1, paxos_kv_pin:configured()),
           paxos_kv_options:read(lock, Silence)} of
         {true, {ok, _}} ->
             supervisor:start_link({local, ?MODULE}, ?MODULE, top);
@@ -64,7 +64,8 @@ init(top) ->
     _ = code:ensure_modules_loaded([paxos_kv_reaper, paxos_kv_tree, paxos_kv_tree_scanner,
                                     paxos_kv_entity_process]),
     _ = [ets:new(Name, [named_table, public, {read_concurrency, true}])
-         || Name <- [paxos_kv_lease, paxos_kv_names, paxos_kv_window, paxos_kv_registration]],
+         || Name <- [paxos_kv_lease, paxos_kv_names, paxos_kv_window, paxos_kv_registration,
+                     paxos_kv_pin]],
     {ok,
      {#{strategy => one_for_one, intensity => 5, period => 10},
       [#{id => finder, start => {paxos_kv_finder, start_link, []}},

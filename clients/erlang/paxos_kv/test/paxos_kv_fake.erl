@@ -19,7 +19,7 @@
 %% watches; and what the next puts answer without doing anything.
 -record(store, {keys = #{} :: #{term() => {term(), [reference()], tuple()}}, watchers = [] :: [pid()], next = [] :: [term()]}).
 
--record(cluster, {quorum = true, nodes, subscribers = [], notified = []}).
+-record(cluster, {id, quorum = true, nodes, subscribers = [], notified = []}).
 
 %% @doc Starts a server with a script.
 -spec start(atom(), [step()]) -> pid().
@@ -52,8 +52,11 @@ start_store() ->
 start_node(Store) ->
     {ok, _} = gen_server:start({local, 'PaxosKV.Proposer'}, ?MODULE, {relay, Store}, []),
     {ok, _} = gen_server:start({local, 'PaxosKV.Learner'}, ?MODULE, {relay, Store}, []),
-    {ok, _} = gen_server:start({local, 'PaxosKV.Cluster'}, ?MODULE, #cluster{nodes = [node()]}, []),
+    {ok, _} = gen_server:start({local, 'PaxosKV.Cluster'}, ?MODULE, #cluster{id = id(Store), nodes = [node()]}, []),
     ok.
+
+%% The nodes of one store report the same cluster ID.
+id(Store) -> integer_to_list(erlang:phash2(Store)).
 
 %% @doc Stops the distribution of this node, and then the servers that a test has started on it.
 -spec stop_node() -> ok.
@@ -221,6 +224,8 @@ handle_call({'$play', {quorum, Quorum}}, _, #cluster{subscribers = Pids} = S) ->
 handle_call({'$play', stopping}, _, #cluster{notified = Pids} = S) ->
     {reply, length([Pid ! stopping || Pid <- Pids]), S#cluster{quorum = Pids =:= []}};
 handle_call({'$play', {nodes, Nodes}}, _, #cluster{} = S) -> {reply, ok, S#cluster{nodes = Nodes}};
+handle_call({'$play', {id, Id}}, _, #cluster{} = S) -> {reply, ok, S#cluster{id = Id}};
+handle_call(report, _, #cluster{id = Id} = S) -> {reply, #{cluster => Id, former => "", seats => []}, S};
 handle_call(quorum, _, #cluster{quorum = Quorum} = S) -> {reply, Quorum, S};
 handle_call(nodes, _, #cluster{nodes = Nodes} = S) -> {reply, Nodes, S};
 handle_call(ping, _, #cluster{} = S) -> {reply, pong, S}.

@@ -67,7 +67,15 @@ t_calls_find_a_node(_) ->
 t_failed_remote_registration_is_indeterminate([{_, Node} | _]) ->
     Pid = spawn(Node, timer, sleep, [infinity]),
     Kill = fun() -> receive {'$gen_call', {Caller, _}, _} -> exit(Caller, kill), timer:sleep(infinity) end end,
-    true = erpc:call(Node, erlang, register, [paxos_kv_registrations, spawn(Node, Kill)]),
+    Test = self(),
+    spawn(Node, fun() ->
+        true = register(paxos_kv_registrations, self()),
+        paxos_kv_pin = ets:new(paxos_kv_pin, [named_table]),
+        {ok, Identity} = paxos_kv_pin:identify(node(), 30000),
+        Test ! paxos_kv_pin:admit([{node(), true, Identity}]),
+        Kill()
+    end),
+    ?assertEqual({[{Node, true}], []}, next()),
     ?assertEqual({error, indeterminate}, paxos_kv_names:register(name, Pid, 30000)).
 
 %% The client moves before its node exits, which would leave a request without a reply.
@@ -129,6 +137,30 @@ t_commit_fails_over_only_if_unsent(Peers) ->
     paxos_kv_fake:leave(peer(Other, Peers)),
     ?assertEqual({error, indeterminate}, next()),
     ?assertEqual([], paxos_kv_fake:asked(First)).
+
+%% The node has reached its quorum in another cluster, without a restart.
+t_node_is_identified_again_at_its_quorum(Peers) ->
+    {Used, Other} = used(Peers),
+    paxos_kv_fake:leave(peer(Other, Peers)),
+    ok = paxos_kv:subscribe(),
+    ?assertEqual(quorum_reached, next()),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Used}, {quorum, false}),
+    ?assertEqual(quorum_lost, next()),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Used}, {id, "another"}),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Used}, {quorum, true}),
+    paxos_kv_fake:await(fun() -> paxos_kv:ping([{no_quorum, return}]) =:= pang end),
+    ?assertEqual(nothing, receive Any -> Any after 0 -> nothing end).
+
+%% The program configures its nodes after the client has found another cluster.
+t_later_configuration_replaces_the_cluster(Peers) ->
+    {Used, Other} = used(Peers),
+    paxos_kv_fake:play({'PaxosKV.Cluster', Other}, {id, "another"}),
+    ok = application:set_env(paxos_kv, nodes, [Other]),
+    try
+        paxos_kv_fake:await(fun() -> used(Peers) =:= {Other, Used} end)
+    after
+        application:set_env(paxos_kv, nodes, [])
+    end.
 
 %% A node that has no quorum is left for one that has.
 t_quorum_is_preferred(Peers) ->

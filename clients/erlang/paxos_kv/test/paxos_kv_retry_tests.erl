@@ -90,7 +90,7 @@ unanswered_request_test_() ->
         {"an empty", fun(Options) -> paxos_kv:empty(jobs, Options) end, [{ok, rev}], Indeterminate},
         {"a connect", fun(Options) -> paxos_kv:connect(a@b, Options) end, [], Indeterminate},
         {"a bucket start", fun(Options) -> paxos_kv:start_bucket(jobs, Options) end,
-         [[nobody@nowhere, node()]], Indeterminate}
+         [#{foreign => []}, [nobody@nowhere, node()]], Indeterminate}
     ],
     [{Name, {timeout, 60, fun() -> unanswered(Call, 300, Replies, Want) end}}
      || {Name, Call, Replies, Want} <- Cases].
