@@ -48,7 +48,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		edit("lib/tick/application.ex", children, g.take("children ="))
 		g.take("mix paxos_kv.cluster") // TestMixTaskRunsCluster runs it; here the nodes are those of the test
 
-		for _, example := range []string{"PaxosKV.Client.Store,\n", "join:", "paxos_kv.build", "RELEASE_NODE"} {
+		for _, example := range []string{"private: true},\n", "join:", "paxos_kv.build", "RELEASE_NODE"} {
 			g.take(example) // the tests of elixirstore_test.go run these
 		}
 
@@ -88,7 +88,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		all[other].reads(`:"` + one + "@127.0.0.1\"\n")
 		all[other].runsElixir(g.take(":record)") + `{:ok, _} = PaxosKV.Client.get("ticks")` + "\n")
 		o.Write(t, dir+"/config.exs", g.take("config_env()"))
-		all[other].runsElixir(`[tick: [store: PaxosKV.Client.Store]] = Config.Reader.read!("../config.exs", env: :test)` + "\n")
+		all[other].runsElixir(`[tick: [store: {PaxosKV.Client.Store, private: true}]] = Config.Reader.read!("../config.exs", env: :test)` + "\n")
 		all[other].enter(g.take("Account.deposit"))
 		all[other].reads("{:ok, 100}\n")
 		all[one].kill()

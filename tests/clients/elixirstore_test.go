@@ -83,7 +83,7 @@ const storeTests = `defmodule TickTest do
 
 		:ok = Application.stop(:tick)
 		refute Client.quorum?()
-		start_supervised!({Client.Store, buckets: [Jobs]})
+		start_supervised!({Client.Store, private: true, buckets: [Jobs]})
 		assert Client.get(:color) == {:error, :not_found}
 		assert Client.put(:color, :blue, bucket: Jobs) == {:ok, :blue}
 	end
@@ -96,7 +96,7 @@ func TestMixTestRunsPrivateStore(t *testing.T) {
 	beam.Each(t, func(t *testing.T, o beam.OTP) {
 		t.Parallel()
 		dir := o.Dir(t, "../../clients", cluster.Program(t))
-		p := newMixProject(t, o, dir, "clients/elixir", readGuide(t, elixirPages...).take("PaxosKV.Client.Store,\n"))
+		p := newMixProject(t, o, dir, "clients/elixir", readGuide(t, elixirPages...).take("private: true},\n"))
 		o.Install(t, erlclient.MixLibs, dir+"/_build/test/lib")
 		o.Write(t, dir+"/test/test_helper.exs", "ExUnit.start()")
 		o.Write(t, dir+"/test/tick_test.exs", storeTests)

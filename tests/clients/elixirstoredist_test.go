@@ -24,6 +24,7 @@ Process.flag(:trap_exit, true)
 
 case PaxosKV.Client.Store.start_link(options) do
   {:ok, _} ->
+    IO.inspect(Node.list(:hidden))
     if Node.list(:hidden) != [], do: IO.inspect(PaxosKV.Client.put(:key, :stored, pid: self(), timeout: 30_000))
 
   {:error, {exception, _}} ->
@@ -44,35 +45,41 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 	parts.ElixirStore.SkipIfOmitted(t)
 	t.Parallel()
 	const (
-		works = "{:ok, :stored}"
-		named = `name: "store", size: 1, wait: 30_000`
-		v4    = "-name app@127.0.0.1 "
-		v6    = "-proto_dist inet6_tcp -name app@::1 "
-		tls   = v4 + "-proto_dist inet_tls -ssl_dist_optfile DIR/tls"
-		files = "args: ~w(--tls-cert cert.pem --tls-key key.pem --tls-ca ca.pem)"
+		works   = "{:ok, :stored}"
+		private = "private: true"
+		named   = `name: "store", in_memory: true, size: 1, wait: 30_000`
+		v4      = "-name app@127.0.0.1 "
+		v6      = "-proto_dist inet6_tcp -name app@::1 "
+		tls     = v4 + "-proto_dist inet_tls -ssl_dist_optfile DIR/tls"
+		files   = private + ", args: ~w(--tls-cert cert.pem --tls-key key.pem --tls-ca ca.pem)"
 	)
 	// DIR is the working directory, PORT is a free port, and EPMD is that of an EPMD.
 	cases := []struct{ name, flags, options, want string }{
-		{"IPv6", v6, "", works},
+		{"IPv6", v6, private, works},
 		{"IPv6, named", v6, named + `, join: [:"store@::1", :"other@::1"]`, works},
-		{"IPv6, not distributed", "-proto_dist inet6_tcp", "", works},
-		{"IPv6, store on IPv4", v6, `name: "store@127.0.0.1"`, "without an IPv6 address"},
-		{"IPv4, store on IPv6", v4, `name: "store@::1"`, "-proto_dist inet6_tcp"},
+		{"IPv6, not distributed", "-proto_dist inet6_tcp", private, works},
+		{"IPv6, store on IPv4", v6, `name: "store@127.0.0.1", in_memory: true`, "without an IPv6 address"},
+		{"IPv4, store on IPv6", v4, `name: "store@::1", in_memory: true`, "-proto_dist inet6_tcp"},
 		{"short name", "-sname app@localhost", named, works},
-		{"short name, long store", "-sname app@localhost", `name: "store@127.0.0.1"`, "has a long name"},
+		{"short name, long store", "-sname app@localhost", `name: "store@127.0.0.1", in_memory: true`, "has a long name"},
 		{"TLS", tls + "1.3", files, works},
 		{"TLS 1.2", tls + "1.2", files, "enables TLS 1.3"},
-		{"TLS, store without", tls + "1.3", "", "does not use TLS"},
-		{"one port for all nodes", v4 + "-erl_epmd_port PORT -start_epmd false", "", "-erl_epmd_port"},
+		{"TLS, store without", tls + "1.3", private, "does not use TLS"},
+		{"one port for all nodes", v4 + "-erl_epmd_port PORT -start_epmd false", private, "-erl_epmd_port"},
 		{"one port for all nodes, two addresses", v4 + "-erl_epmd_port PORT -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
-			`name: "store@127.0.0.2", size: 1, args: ~w(--no-epmd --port PORT)`, works},
-		{"EPMD port as an argument", v4 + "-epmd_port EPMD -start_epmd false", "", works},
+			`name: "store@127.0.0.2", in_memory: true, size: 1, args: ~w(--no-epmd --port PORT)`, works},
+		{"EPMD port as an argument", v4 + "-epmd_port EPMD -start_epmd false", private, works},
 		{"not listening", v4 + "-dist_listen false -start_epmd false", named, works},
 		{"port range and interface", v4 + "-kernel inet_dist_listen_min PORT inet_dist_listen_max PORT inet_dist_use_interface {127,0,0,1}", named, works},
-		{"no automatic connections", v4 + "-hidden -connect_all false -kernel dist_auto_connect never", "", works},
+		{"no automatic connections", v4 + "-hidden -connect_all false -kernel dist_auto_connect never", private, works},
 		{"unusual name and cookie", `-name My-app_1@127.0.0.1 -setcookie "'a b=$%#'"`, named, works},
 		{"cookie for one node", v4 + "-setcookie store@127.0.0.1 other", named, works},
-		{"cookie beyond ASCII", v4 + "-setcookie é", "", "printable ASCII"},
+		{"cookie beyond ASCII", v4 + "-setcookie é", private, "printable ASCII"},
+		{"empty cookie", v4 + "-eval 'erlang:set_cookie(list_to_atom([]))'", private, "cookie of this VM is empty"},
+		{"private, short name", "-sname app@localhost", private, works},
+		{"private, VM on another address", "-name app@127.0.0.2 -dist_listen false -start_epmd false", private, `@127.0.0.1"]`},
+		{"no storage", v4, `name: "store"`, "`in_memory: true`"},
+		{"beyond loopback", v4, named + ", args: ~w(--listen 0.0.0.0)", "`plaintext: true`"},
 		{"not distributed, named", "", named, "not distributed"},
 	}
 	beam.Each(t, func(t *testing.T, o beam.OTP) {

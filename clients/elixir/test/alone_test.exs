@@ -50,13 +50,31 @@ defmodule PaxosKV.Client.AloneTest do
     erlang = [:paxos_kv, :paxos_kv_cached, :paxos_kv_config, :paxos_kv_names, :paxos_kv_singleton]
 
     for module <- [:paxos_kv_entity | erlang] ++ Application.spec(:paxos_kv_client, :modules),
-        module != Client.Store.Binary,
+        module not in [Client.Store.Binary, Client.Store.Options],
         {:docs_v1, _, _, _, text, _, parts} = Code.fetch_docs(module) do
       assert %{"en" => _} = text
 
       # What a behaviour asks for is hidden.
       for {{:function, name, arity}, _, _, doc, _} <- parts,
           do: assert(doc != :none, "#{inspect(module)}.#{name}/#{arity}")
+    end
+  end
+
+  test "a store refuses unsafe options before it starts a node" do
+    for {options, cause} <- [
+          {[], "private: true"},
+          {[name: nil], "private: true"},
+          {[private: false], "private: true"},
+          {[private: true, name: "store"], "only one"},
+          {[private: true, data_dir: "kv"], ":data_dir requires the option :name"},
+          {[name: "store", plaintext: "false"], ":plaintext must be true or false"},
+          {[name: "store", data_dir: ""], ":data_dir is empty"},
+          {[name: "store", args: ~w(--http-token hunter2)], "PAXOSKV_HTTP_TOKEN"},
+          {[name: "store", args: ~w(--former-cookie=hunter2)], "PAXOSKV_FORMER_COOKIE"}
+        ] do
+      error = assert_raise ArgumentError, fn -> Client.Store.start_link(options) end
+      assert error.message =~ cause
+      refute error.message =~ "hunter2"
     end
   end
 

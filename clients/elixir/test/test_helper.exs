@@ -14,7 +14,7 @@ ExUnit.configure(seed: 0)
 case System.get_env("PAXOSKV_NODES", "") do
   "" ->
     try do
-      {:ok, _} = PaxosKV.Client.Store.start_link()
+      {:ok, _} = PaxosKV.Client.Store.start_link(private: true)
       ExUnit.start()
     rescue
       error in RuntimeError ->

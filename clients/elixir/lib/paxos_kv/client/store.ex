@@ -4,30 +4,37 @@ defmodule PaxosKV.Client.Store do
 
   ## Development and tests
 
-  Without the option `:name`, the node is a private, empty, in-memory store. Add it to your
+  With `private: true`, the node is an empty, in-memory store for this VM alone. Add it to your
   supervision tree before the children that use the store, or to `test/test_helper.exs`:
 
-      children = [PaxosKV.Client.Store, MyApp.Worker]
+      children = [{PaxosKV.Client.Store, private: true}, MyApp.Worker]
 
-      {:ok, _} = PaxosKV.Client.Store.start_link()
+      {:ok, _} = PaxosKV.Client.Store.start_link(private: true)
 
   Plain `mix test` and `iex -S mix` then work: distribution is started if necessary, and the node
   serves EPMD if none is running. Each start gets a new store with a unique name, so concurrent
-  runs share nothing. `start_supervised!(PaxosKV.Client.Store)` gives one synchronous test a store
-  of its own.
+  runs share nothing. `start_supervised!({PaxosKV.Client.Store, private: true})` gives one
+  synchronous test a store of its own.
 
-  A private store coordinates only the processes of this VM. It replaces the configured `:nodes`
-  while it runs.
+  A private store replaces the configured `:nodes` while it runs. It ignores the `PAXOSKV_*`
+  environment variables, and listens on loopback unless the VM uses TLS.
 
   ## Releases
 
   With `:name`, the node joins a cluster. Run one beside each of three or five instances:
 
       {PaxosKV.Client.Store,
-       name: "store", join: [:"store@10.0.0.1", :"store@10.0.0.2", :"store@10.0.0.3"], data_dir: "/var/lib/kv"}
+       name: "store",
+       join: [:"store@10.0.0.1", :"store@10.0.0.2", :"store@10.0.0.3"],
+       data_dir: "/var/lib/kv",
+       plaintext: true}
 
-  The node has the host and the cookie of this VM, which finds it through EPMD. It also reads the
-  `PAXOSKV_*` environment variables, which a private store ignores.
+  The node needs one of `:data_dir`, `in_memory: true` and `no_seat: true`. Beyond loopback, it
+  needs TLS, or `plaintext: true` on a network that you trust.
+
+  It has the host and the cookie of this VM, which finds it through EPMD. It also reads the
+  `PAXOSKV_*` environment variables. Pass secrets such as `PAXOSKV_HTTP_TOKEN` that way; `:args`
+  refuses them, because other users can read a command line.
 
   ## Distribution settings
 
@@ -59,14 +66,18 @@ defmodule PaxosKV.Client.Store do
 
   require Logger
 
-  alias PaxosKV.Client.Store.Binary
+  alias PaxosKV.Client.Store.{Binary, Options}
 
   @typedoc "An option of `start_link/1`."
   @type option ::
-          {:name, atom | String.t()}
+          {:private, boolean}
+          | {:name, atom | String.t()}
           | {:join, [node]}
           | {:size, pos_integer}
           | {:data_dir, Path.t()}
+          | {:in_memory, boolean}
+          | {:no_seat, boolean}
+          | {:plaintext, boolean}
           | {:buckets, [atom | String.t()]}
           | {:args, [String.t()]}
           | {:binary, Path.t()}
@@ -82,10 +93,14 @@ defmodule PaxosKV.Client.Store do
   @doc """
   Starts the node, and returns when it serves requests. Options:
 
-    * `:name` - the node's name, as `NAME` or `NAME@HOST` (default: a private store)
+    * `:private` - if `true`, the store is for this VM alone; give either this option or `:name`
+    * `:name` - the node's name, as `NAME` or `NAME@HOST`
     * `:join` - the nodes of the cluster, which may include this one; requires `:name`
     * `:size` - the number of voting members (default 3); requires `:name`
-    * `:data_dir` - the directory for the node's data (default: in memory); requires `:name`
+    * `:data_dir` - the directory for the node's data; requires `:name`
+    * `:in_memory` - if `true`, the data is lost when the cluster stops; requires `:name`
+    * `:no_seat` - if `true`, the node stores nothing, and only serves requests; requires `:name`
+    * `:plaintext` - if `true`, the node may listen beyond loopback without TLS
     * `:buckets` - buckets to start in addition to the default one
     * `:args` - further command-line arguments, such as `["--http", "localhost:8080"]`
     * `:binary` - the path of the executable
@@ -96,13 +111,7 @@ defmodule PaxosKV.Client.Store do
   """
   @spec start_link([option]) :: GenServer.on_start()
   def start_link(options \\ []) do
-    options =
-      Keyword.validate!(options, [:name, :join, :size, :data_dir, :buckets, :args, :binary, :wait])
-
-    for option <- [:join, :size, :data_dir], options[option] && !options[:name] do
-      raise ArgumentError, "the option #{inspect(option)} requires the option :name"
-    end
-
+    options = Options.validate!(options)
     binary = Binary.find!(options[:binary])
     GenServer.start_link(__MODULE__, {binary, options}, name: __MODULE__)
   end
@@ -118,15 +127,15 @@ defmodule PaxosKV.Client.Store do
 
     try do
       unless Node.alive?(), do: start_distribution(private?)
-      node = with_host(options[:name] || unique_name("paxoskv"))
+      node = node_name(options[:name])
       port = open(binary, node, options)
       command(port, "cluster\n")
       await_start(port, [])
       connect(port, node, private?)
       others = if private?, do: [], else: configured ++ List.wrap(options[:join])
       Application.put_env(:paxos_kv, :nodes, Enum.uniq([node | others]))
+      :ok = :paxos_kv_finder.search_again()
       await_quorum(node, Keyword.get(options, :wait, if(private?, do: @start_timeout, else: 0)))
-      if private?, do: check_private(node)
       {:ok, %{port: port, node: node, configured: configured}}
     rescue
       error ->
@@ -137,7 +146,7 @@ defmodule PaxosKV.Client.Store do
 
   defp start_distribution(false = _private?) do
     raise "cannot start a named store node: the VM is not distributed; start it with " <>
-            "--name or --sname, or omit the option :name for a private store"
+            "--name or --sname, or replace :name with `private: true`"
   end
 
   # A VM that does not listen needs no EPMD, and cannot collide with another VM.
@@ -151,9 +160,17 @@ defmodule PaxosKV.Client.Store do
   end
 
   defp loopback do
+    cond do
+      String.starts_with?(dist_protocol(), "inet6") -> "::1"
+      :net_kernel.get_state()[:name_domain] == :shortnames -> "localhost"
+      true -> "127.0.0.1"
+    end
+  end
+
+  defp dist_protocol do
     case :init.get_argument(:proto_dist) do
-      {:ok, [[~c"inet6" ++ _ | _] | _]} -> "::1"
-      _ -> "127.0.0.1"
+      {:ok, [[protocol | _] | _]} -> to_string(protocol)
+      _ -> "inet_tcp"
     end
   end
 
@@ -173,45 +190,56 @@ defmodule PaxosKV.Client.Store do
 
   defp unique_name(prefix), do: "#{prefix}-#{System.pid()}-#{:erlang.phash2(make_ref())}"
 
-  defp with_host(name) do
-    [_, host] = String.split(Atom.to_string(node()), "@")
-    if "#{name}" =~ "@", do: :"#{name}", else: :"#{name}@#{host}"
+  # With TLS, a private store keeps the host of the VM, for which the certificate is valid.
+  defp node_name(nil = _name) do
+    host = if String.ends_with?(dist_protocol(), "_tls"), do: own_host(), else: loopback()
+    :"#{unique_name("paxoskv")}@#{host}"
   end
+
+  defp node_name(name), do: if("#{name}" =~ "@", do: :"#{name}", else: :"#{name}@#{own_host()}")
+
+  defp own_host, do: node() |> Atom.to_string() |> String.split("@") |> List.last()
 
   # The node's shell reads the port. It exits at the end of its input, which the operating system
   # signals however the VM exits.
   defp open(binary, node, options) do
-    flags = [
-      size: if(options[:name], do: options[:size], else: 1),
-      "log-level": if(!options[:name], do: :warn),
-      "data-dir": options[:data_dir],
-      join: List.wrap(options[:join]) -- [node],
-      bucket: options[:buckets]
-    ]
-
-    args = for {flag, values} <- flags, value <- List.wrap(values), do: "--#{flag}=#{text(value)}"
-
     Port.open({:spawn_executable, binary}, [
       :binary,
       :exit_status,
       :stderr_to_stdout,
       line: 65_536,
-      args: ["#{node}", "--no-shell=false"] ++ args ++ Keyword.get(options, :args, []),
+      args: Options.arguments(node, options),
       env: environment(node, options)
     ])
   end
 
-  # The store drops the prefix of an Elixir alias from the bucket of a request.
-  defp text(value), do: String.replace_prefix("#{value}", "Elixir.", "")
-
-  # The cookie is in the environment, because other users can read a command line.
+  # The cookie is in the environment, because other users can read a command line. PAXOSKV_BINARY
+  # and PAXOSKV_NO_SHELL are not meant for this node.
   defp environment(node, options) do
     unset =
       for {"PAXOSKV_" <> rest = name, _} <- System.get_env(),
-          rest != "COOKIE" and (rest == "BINARY" or !options[:name]),
+          rest != "COOKIE" and (rest in ["BINARY", "NO_SHELL"] or !options[:name]),
           do: {to_charlist(name), false}
 
-    [{~c"PAXOSKV_COOKIE", Atom.to_charlist(:erlang.get_cookie(node))} | epmd_port() ++ unset]
+    [{~c"PAXOSKV_COOKIE", to_charlist(cookie!(node, options))} | epmd_port() ++ unset]
+  end
+
+  # A port unsets an empty variable, so the node could not refuse an empty cookie itself.
+  defp cookie!(node, options) do
+    cookie = Atom.to_string(:erlang.get_cookie(node))
+
+    cond do
+      cookie in ["", "nocookie"] ->
+        raise "cannot start the store node: the cookie of this VM is empty; set a secret with " <>
+                "RELEASE_COOKIE or --cookie, or remove the empty setting"
+
+      options[:name] && System.get_env("PAXOSKV_COOKIE", cookie) != cookie ->
+        raise "cannot start the store node: PAXOSKV_COOKIE differs from the cookie of this VM, " <>
+                "which the node must have; unset it, and set RELEASE_COOKIE or --cookie"
+
+      true ->
+        cookie
+    end
   end
 
   # erl turns ERL_EPMD_PORT into this argument, but vm.args can also set it directly.
@@ -241,8 +269,10 @@ defmodule PaxosKV.Client.Store do
   end
 
   @spec fail(String.t(), [String.t()]) :: no_return
-  defp fail(cause, output),
-    do: raise("cannot start the store node: #{Enum.join([cause | Enum.reverse(output)], "\n")}")
+  defp fail(cause, output) do
+    lines = output |> Enum.reverse() |> Enum.map(&Options.translate/1)
+    raise "cannot start the store node: #{Enum.join([cause | lines], "\n")}"
+  end
 
   # Unlike Port.command/2, a message to a closed port does not raise.
   defp command(port, line), do: send(port, {self(), {:command, line}})
@@ -256,21 +286,6 @@ defmodule PaxosKV.Client.Store do
     end
   end
 
-  # The client uses any store that the VM is connected to, so it must not have a choice.
-  defp check_private(node) do
-    case Enum.filter(Node.list(:hidden) -- [node], &store?/1) do
-      [] ->
-        :ok = :net_kernel.monitor_nodes(true)
-        Enum.each(Enum.take(Node.list(), 1), &send(self(), {:nodeup, &1}))
-
-      [other | _] ->
-        raise "cannot use a private store: this VM is connected to the store node #{other}; " <>
-                "remove #{inspect(__MODULE__)}, or pass :name and :join"
-    end
-  end
-
-  defp store?(node), do: :paxos_kv.ping(at: node, no_quorum: :return, timeout: 200) == :pong
-
   @impl true
   def handle_info({port, {:data, {_, line}}}, %{port: port} = state) do
     log(line)
@@ -282,16 +297,6 @@ defmodule PaxosKV.Client.Store do
 
   def handle_info({:EXIT, port, reason}, %{port: port} = state),
     do: {:stop, {:store_exited, reason}, %{state | port: nil}}
-
-  def handle_info({:nodeup, other}, state) do
-    Logger.warning(
-      "paxos_kv: #{other} has connected, but does not share the locks and names of this VM's " <>
-        "private store; pass :name and :join to #{inspect(__MODULE__)} to form a cluster"
-    )
-
-    :ok = :net_kernel.monitor_nodes(false)
-    {:noreply, state}
-  end
 
   def handle_info(_, state), do: {:noreply, state}
 
