@@ -68,8 +68,7 @@ func (s *disk) openTree(o seglog.Options) error {
 	segments, listErr := seglog.Segments(s.fs, o.Prefix)
 	switch {
 	case len(segments) > 0 && (err == nil || errors.As(err, new(tree.MissingJournal))):
-		return fmt.Errorf("%w: it has an earlier format, but %s belongs to a converted directory, so two copies were mixed; "+
-			"put one copy into an empty directory%s", ErrDamaged, filepath.Base(segments[0]), fault.OrReset(o.IsReadOnly))
+		return mixtureError("it has an earlier format, but " + filepath.Base(segments[0]) + " belongs to a converted directory")
 	case len(segments) > 0 && (errors.Is(err, ErrForeign) || errors.Is(err, ErrDamaged)):
 		return fmt.Errorf("%w: it was overwritten or truncated, but %s shows that a node has used this directory; "+
 			"put the file back%s", ErrDamaged, filepath.Base(segments[0]), fault.OrReset(o.IsReadOnly))

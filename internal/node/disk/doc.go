@@ -35,7 +35,8 @@
 // node has a new member ID (loss.go).
 //
 // A start returns ErrDamaged if the anchor is missing or was replaced (anchordamage.go), if nothing
-// identifies the member, or if a conversion meets damage.
+// identifies the member, if a conversion meets damage, or if the files belong to two copies
+// (mixture.go).
 //
 // Two faults cannot be detected from the files alone: the loss of the last synced writes in a power
 // failure, and the replacement of all files, or of the last segment, by an older copy. The other

@@ -118,7 +118,9 @@ func (s *disk) openFiles(isReadOnly bool) error {
 	if isTree {
 		return s.openTree(o)
 	}
-	err = s.openConverted(o)
+	if err = s.openConverted(o); err == nil {
+		err = s.refuseMixture(s.Marks().Writer)
+	}
 	if errors.Is(err, ErrDamaged) || s.LostState() != nil {
 		if _, refusal := outer.List(filepath.Dir(prefix)); vfs.LacksPermission(refusal) {
 			return refusal // the files that seem to be missing may be in the directory

@@ -22,6 +22,13 @@ func tryStart(fsys *vfstest.FS, name string, draw uint64) (*disk, []paxos.Write,
 	if err != nil {
 		return nil, nil, err
 	}
+	// No crash may look like a mixture, however old the marks are that it leaves.
+	if s.log != nil {
+		if err := s.refuseMixture(paxos.Run{Incarnation: 1}); err != nil {
+			s.Close()
+			return nil, nil, err
+		}
+	}
 	r, err := load(s)
 	if err != nil {
 		s.Close()

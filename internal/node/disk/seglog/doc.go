@@ -54,6 +54,7 @@
 // or if the last header or about entry is unreadable, the log has a loss (loss.go). It then yields
 // what is readable, and changes no file until its owner heals it. The list and the seals detect a
 // missing segment. While the log is open, it checks that its files are in place (paths.go).
+// FindStrays finds the files of a copy that was unpacked over the log (mixture.go).
 //
 // No damage fails a read or a commit, and an unreadable sector is damage like any other. A running
 // log reports a damaged value to its owner (damage.go). Any other damage condemns its segment,

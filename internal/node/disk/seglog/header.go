@@ -87,6 +87,12 @@ func parseHeader(sector []byte, id uint64, at place) (h header, ok bool) {
 	return h, h.length > 0 && h.length%sectorSize == 0 && h.end() <= int64(h.fileLength)
 }
 
+// parseAnyHeader is parseHeader for the header of any log.
+func parseAnyHeader(sector []byte, at place) (header, bool) {
+	const idAt = headerBytes - headerBodyBytes
+	return parseHeader(sector, binary.BigEndian.Uint64(sector[idAt:]), at)
+}
+
 func isBlank(sector []byte) bool {
 	return sector[0] == 0 && [sectorSize]byte(sector) == [sectorSize]byte{}
 }

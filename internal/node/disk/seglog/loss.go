@@ -2,7 +2,6 @@ package seglog
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"os"
 	"slices"
@@ -179,7 +178,6 @@ func (l *Log) killOutdated() error {
 // FindID returns the ID in the last intact header of the segments with a prefix, or 0 if they have
 // none. It ignores Options.ID.
 func FindID(o Options) (id uint64, err error) {
-	const idAt = headerBytes - headerBodyBytes
 	o.IsReadOnly = true
 	l := newLog(o)
 	numbers, _, err := listFiles(o.FS, o.Prefix)
@@ -189,7 +187,7 @@ func FindID(o Options) (id uint64, err error) {
 			continue // Open reports it
 		}
 		_, err = g.lastSector(g.length, func(at int64, sector []byte) bool {
-			h, ok := parseHeader(sector, binary.BigEndian.Uint64(sector[idAt:]), placeOf(g.number, at))
+			h, ok := parseAnyHeader(sector, placeOf(g.number, at))
 			if ok {
 				id = h.id
 			}
