@@ -161,6 +161,9 @@ func (s *Store) Err() error {
 // It then waits while other nodes need this one, for at most the [HandoverTimeout]. From then on
 // new calls, watches and waiting locks return ErrClosed, and running calls get 5 s to finish. See
 // "Stopping a node" in docs/operating/restart.md.
+//
+// Close returns an error if the next start may not find the node's data: the disk has failed or
+// hangs, or the data directory was removed, moved, replaced or unmounted while the node ran.
 func (s *Store) Close() error {
 	on := s.resolve()
 	if on == nil {
@@ -168,7 +171,7 @@ func (s *Store) Close() error {
 	}
 	cleanstop.Prepare(on)
 	on.Stop()
-	return nil
+	return on.Driver.StopError()
 }
 
 // resolve returns the handle's store, running or not, or nil if there is none.

@@ -48,7 +48,7 @@ func fakeNode(sort, name string) int {
 	}
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	if sort == "stubborn" {
-		select {}
+		time.Sleep(time.Hour) // an empty select would exit as a deadlock
 	}
 	return 0
 }

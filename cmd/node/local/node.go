@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -119,14 +120,19 @@ func (n *Node) Kill() error {
 }
 
 // Stop shuts the process down by closing its standard input. It kills the process if it is paused
-// or exceeds StopTimeout.
+// or exceeds StopTimeout. It returns an error if the node reports that its stop has failed.
 func (n *Node) Stop() error {
+	wasUp := n.up()
 	n.stopRequested.Store(true)
 	n.in.Close()
-	if !n.paused && closedWithin(n.exited, n.grace) {
-		return nil
+	if n.paused || !closedWithin(n.exited, n.grace) {
+		return n.Kill()
 	}
-	return n.Kill()
+	if status := n.cmd.ProcessState.ExitCode(); wasUp && status > 0 {
+		return fmt.Errorf("local: %s did not stop cleanly, and exited with the status %d; its log has the cause",
+			strings.TrimSuffix(n.out.prefix, "| "), status)
+	}
+	return nil
 }
 
 func closedWithin(done <-chan struct{}, d time.Duration) bool {

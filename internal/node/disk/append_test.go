@@ -36,7 +36,7 @@ func TestFailedWriteStopsStore(t *testing.T) {
 				require.ErrorIs(t, err, ErrFailed)
 				require.ErrorIs(t, err, syscall.EIO)
 			}
-			require.NoError(t, s.Close())
+			require.ErrorIs(t, s.Close(), syscall.EIO)
 			require.Equal(t, calls, fsys.Counters().Ops)
 			fsys.Evict()
 			_, content := mustStart(t, fsys)

@@ -152,26 +152,3 @@ func (s *disk) fail(err error) error {
 	}
 	return s.failed
 }
-
-// Close closes the files and releases the lock.
-func (s *disk) Close() error {
-	err := errors.Join(s.marks.close(), s.capabilities.close())
-	if s.isClosed {
-		return err
-	}
-	if s.isLoaded && s.failed == nil && !s.isAwaitingID() {
-		s.log.AwaitSpace = nil
-		_ = s.log.Settle() // all that was reported as durable is durable without it
-	}
-	s.condition.close()
-	s.isClosed = true
-	if s.log != nil {
-		err = errors.Join(err, s.log.Close())
-	}
-	for _, f := range []vfs.File{s.anchor.file, s.lock} {
-		if f != nil {
-			err = errors.Join(err, f.Close())
-		}
-	}
-	return err
-}

@@ -147,7 +147,7 @@ func TestOverwrittenFileIsNoticed(t *testing.T) {
 				require.NoError(t, s.CheckPaths())
 				require.Len(t, s.Condition().Incidents, 1, "%s, %s, %s", name, how, source)
 				reclaimAll(t, s)
-				require.NoError(t, s.Close())
+				require.Equal(t, name != FileName, s.Close() != nil, "%s, %s, %s", name, how, source)
 				require.Equal(t, name != FileName, open(t, dir, 2).LostState() != nil, "%s, %s, %s", name, how, source)
 			}
 		}

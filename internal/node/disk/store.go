@@ -43,6 +43,8 @@ type Store interface {
 	// Space returns the use of the disk. It may be called concurrently with any method. It queries
 	// the file system, so it can block if that hangs.
 	Space() Space
+	// Close closes the files and releases the lock. It returns an error if the next start may not
+	// find all writes: the disk has failed, or a file was removed, moved, replaced or overwritten.
 	Close() error
 }
 

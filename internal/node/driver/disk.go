@@ -13,6 +13,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/base/sleep"
 	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/base/status/logqueue"
 	"github.com/paxoskv/paxoskv/internal/node/disk"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/machine"
@@ -90,8 +91,10 @@ type committer struct {
 	// closed is closed when the disk is. done is closed then too, or when the disk hangs after the
 	// driver has stopped.
 	closed, done chan struct{}
-	health       diskHealth
-	marks        marksSaver
+	// closeErr is the result of closing the disk. It is valid once closed is closed.
+	closeErr error
+	health   diskHealth
+	marks    marksSaver
 }
 
 // startMachine creates the state machine unless it exists. If the disk is unreadable, it stops the
@@ -110,7 +113,7 @@ func (d *Driver) startMachine(o Options, creation uint32) {
 	}}, false)
 	<-made
 	if unused { // the driver had already stopped
-		d.closeDisk(o.Storage)
+		_ = d.closeDisk(o.Storage) // nothing was written
 	}
 	if err != nil {
 		d.Fail(fmt.Errorf("cannot use the data directory: %w", err))
@@ -248,7 +251,7 @@ func (c *committer) run() {
 	for {
 		select {
 		case <-c.stop:
-			_ = c.timed(func() error { c.saveMarks(); c.driver.closeDisk(c.disk); return nil })
+			c.closeErr = c.timed(func() error { c.saveMarks(); return c.driver.closeDisk(c.disk) })
 			return
 		case <-c.probes:
 			c.probe()
@@ -265,10 +268,14 @@ func (c *committer) run() {
 	}
 }
 
-func (d *Driver) closeDisk(storage disk.Store) {
-	if err := storage.Close(); err != nil {
-		d.Logger().Error("cannot close the data directory", "err", err)
+// closeDisk closes a store, and logs a failure at once, because the program may exit next.
+func (d *Driver) closeDisk(storage disk.Store) error {
+	err := storage.Close()
+	if err != nil {
+		d.Logger().Error("cannot close the data directory, so the next start may not find its data; "+failedStopAdvice, "err", err)
+		logqueue.Flush(d.Logger())
 	}
+	return err
 }
 
 // commit makes the pending writes durable, and releases the outputs that waited for them. It

@@ -148,6 +148,28 @@ func (d *Driver) Close() {
 	}
 }
 
+// failedStopAdvice is the next step after a StopError.
+const failedStopAdvice = `before you start the node again, see "Failed stop" in docs/operating/disk-failure.md`
+
+// StopError returns why the next start may not find the data of a driver whose Close has returned.
+// It is nil if the data is in place, and for an in-memory node.
+func (d *Driver) StopError() error {
+	c := d.committer()
+	if c == nil {
+		return nil
+	}
+	cause := errors.New("the disk does not respond")
+	select {
+	case <-c.closed:
+		cause = c.closeErr
+	default:
+	}
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("the store has stopped, but the next start may not find its data: %w; %s", cause, failedStopAdvice)
+}
+
 // OnStop calls f when the driver stops, before the channel of Ended is closed. If the driver has
 // already stopped, it calls f immediately.
 func (d *Driver) OnStop(f func()) {

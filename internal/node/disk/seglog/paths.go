@@ -2,6 +2,7 @@ package seglog
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"syscall"
 	"time"
@@ -38,6 +39,7 @@ func (g *segment) checkWitness(w witness) error {
 		return err
 	}
 	if found != w {
+		g.isOverwritten.Store(true)
 		g.mark(g.damaged("it has changed at offset %d while the node was running", w.offset))
 	}
 	return nil
@@ -90,6 +92,22 @@ func (l *Log) CheckPaths() error {
 		if l.lookUp(g.number) != nil { // the cleaner may have retired it
 			return err
 		}
+	}
+	return nil
+}
+
+// CheckComplete returns fault.ErrDamaged if the files are known to lack what the log has committed,
+// because a repair is unfinished.
+func (l *Log) CheckComplete() error {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, g := range l.segments {
+		if g.isOverwritten.Load() {
+			return g.damaged("it was overwritten while the node was running")
+		}
+	}
+	if len(l.damage.owed) > 0 {
+		return fmt.Errorf("%w: records were lost while the node was running, and are not restored yet", fault.ErrDamaged)
 	}
 	return nil
 }

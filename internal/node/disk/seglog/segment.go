@@ -51,6 +51,8 @@ type segment struct {
 	witness       witness
 	// isMisplaced reports that the path has stopped leading to the file.
 	isMisplaced atomic.Bool
+	// isOverwritten reports that the file has lost its witness.
+	isOverwritten atomic.Bool
 }
 
 // needed returns the bytes that the cleaner has to move.
