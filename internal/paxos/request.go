@@ -89,6 +89,9 @@ type Request struct {
 	CountsLocalValue bool
 	// Class decides whether a full cluster admits a write.
 	Class Class
+	// Internal marks a write that is never Refused, because reads and backups need it: one of the
+	// store's own keys, or the resolution of an intent.
+	Internal bool
 }
 
 // Swaps reports whether the request is a Swap or a Delete.
@@ -131,8 +134,8 @@ type Result struct {
 	// Mine reports that this write took effect. Replaced reports that its Entry has since been
 	// replaced; the predecessor is then unknown.
 	Mine, Replaced bool
-	// Sent is set for Expired and Damaged if the operation has sent a change, which may still take
-	// effect.
+	// Sent is set for Expired, Damaged and Refused if the operation has sent a change, which may
+	// still take effect.
 	Sent bool
 	// OlderNode is set for Damaged if a connected node prevents the Delete of a permanent entry,
 	// because it is not known to have CapDamage.
@@ -169,6 +172,9 @@ const (
 	// Damaged means that the operation needs the value of Entry, which is lost. Entry may not be
 	// chosen. The operation has changed nothing, unless Sent is set.
 	Damaged
+	// Refused means that the cluster accepts no writes, because it has met an older one. The write
+	// has changed nothing, unless Sent is set.
+	Refused
 )
 
 // TimerKind is the purpose of a timer.

@@ -259,7 +259,7 @@ func (l *interpreter) memory(n *node, w []string) error {
 	if err != nil {
 		return err
 	}
-	limits := capacity.Limits{Memory: bytes, Persistent: n.disk != nil}
+	limits := capacity.Limits{Memory: bytes}
 	l.Input(n, func(out *paxos.Output) { n.SetLimits(l.Time(n), limits, out) })
 	return nil
 }

@@ -53,13 +53,9 @@ func TestOnlyOldestClusterFindsNoOlderOne(t *testing.T) {
 		w.heal()
 		w.runUntil(w.now + 1000)
 		require.Nil(t, w.violation, "seed %d", seed)
-		var names []string
-		for _, h := range w.hosts {
-			names = append(names, h.name)
-		}
 		oldest := make(map[paxos.ClusterID]bool)
 		for _, h := range w.hosts {
-			if len(h.running.n.View().InOlderCluster(h.clockNow(), names)) == 0 {
+			if len(h.running.n.View().InOlderCluster()) == 0 {
 				oldest[h.running.cluster] = true
 			}
 		}

@@ -84,9 +84,9 @@ func (w *world) startMeasured(h *host) {
 	h.start(2*len(w.hosts) + 1).measure()
 }
 
-// measure passes the node its memory and whether it is persistent, as the driver does.
+// measure passes the node its memory, as the driver does.
 func (l *incarnation) measure() {
-	limits := capacity.Limits{Memory: l.w.memory(), Persistent: l.disk != nil}
+	limits := capacity.Limits{Memory: l.w.memory()}
 	l.do(func(out *paxos.Output) { l.n.SetLimits(l.clockNow(), limits, out) })
 }
 

@@ -20,7 +20,7 @@ func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
 	a := membership.Unconnected{}
 	if !n.View().Quorum() { // otherwise bootstrap is over
 		a = d.findUnconnected()
-		a.Untried = a.Untried || d.awaitsStores(n.View())
+		a.Untried = a.Untried || d.awaitsStores(n.View()) || awaitsCapabilities(n.View())
 	}
 	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
 		n.SetUnconnected(now(), a, out)
@@ -64,6 +64,13 @@ func (d *Driver) findUnconnected() (a membership.Unconnected) {
 
 func (d *Driver) inStartupGrace() bool {
 	return d.uptime() < cmp.Or(d.opts.Timing.StartupGrace, paxos.DefaultTiming.StartupGrace)
+}
+
+// awaitsCapabilities reports whether a connected node has yet to send its capabilities, which
+// precede the announcement of whether it is persistent.
+func awaitsCapabilities(v machine.View) bool {
+	_, awaited := v.Lacking(paxos.CapSpace)
+	return awaited && v.Config().Epoch == 0
 }
 
 type expectedStoresKey struct{}

@@ -280,6 +280,9 @@ func (b *batch) collectResults() {
 		case c == nil:
 		case r.Kind == paxos.Full:
 			b.completions = append(b.completions, completion{call: c, reason: b.driver.refuse()})
+		case r.Kind == paxos.Refused:
+			c.sent = r.Sent
+			b.completions = append(b.completions, completion{call: c, reason: olderClusterError(b.driver.core.View())})
 		case r.Kind == paxos.Damaged:
 			c.sent = r.Sent
 			b.completions = append(b.completions, completion{call: c, reason: c.scope.Damaged(c.request.Key, r)})
@@ -389,6 +392,9 @@ func (d *Driver) tick() {
 	d.submit(input{run: func(b *batch) {
 		d.combiner.ticks.next = never
 		if n := d.core; n != nil {
+			if n.View().Config().Epoch == 0 { // a bootstrap must not start on outdated information
+				d.syncUnconnected(n, &b.out)
+			}
 			n.Clocks(clocks)
 			n.Tick(now(), &b.out)
 		}

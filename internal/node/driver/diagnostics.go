@@ -21,7 +21,7 @@ type Diagnostics struct {
 	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough;
 	// it is usually empty.
 	BootstrapBlocked string
-	// OlderSeeds lists the seed nodes that belong to an older cluster than this node's.
+	// OlderSeeds lists nodes of an older cluster that this node's cluster has met.
 	OlderSeeds []string
 	// Persistent reports whether the node has a data directory.
 	Persistent bool
@@ -43,7 +43,7 @@ func (d *Driver) Diagnostics() Diagnostics {
 	diag.Clocks, _ = d.Clocks.Offsets()
 	d.View(func(v machine.View) {
 		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, explainBlockers(d.blockers(v))
-		diag.OlderSeeds = d.olderSeeds(v)
+		diag.OlderSeeds = v.InOlderCluster()
 		diag.Persistent = d.disk != nil
 		if diag.Persistent {
 			diag.DiskStalled, diag.DiskWait, diag.DiskMissing = d.disk.condition()

@@ -109,7 +109,6 @@ func (d *Driver) readLimits() capacity.Limits {
 	if storage == nil {
 		return limits
 	}
-	limits.Persistent = true
 	if space := storage.Space(); space.Volume > 0 {
 		limits.Disk, limits.DiskUsed = max(space.Used+space.Room, 1), space.Used
 	}

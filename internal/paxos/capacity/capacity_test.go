@@ -154,10 +154,14 @@ func TestFullNodeNeedsSomeRoomToResume(t *testing.T) {
 
 func TestOnlyInMemorySpareNeedsMemoryForValues(t *testing.T) {
 	var member, spare capacity.Meter
-	member.SetLimits(capacity.Limits{Memory: 100 * mb, Persistent: true})
+	member.EnablePersistence()
+	member.SetLimits(capacity.Limits{Memory: 100 * mb})
 	member.SetUsage(&capacity.Usage{Stored: 1000 * mb, Keys: 1000, Heap: mb})
 	for _, persistent := range []bool{false, true} {
-		spare.SetLimits(capacity.Limits{Memory: 100 * mb, Persistent: persistent})
+		if persistent {
+			spare.EnablePersistence()
+		}
+		spare.SetLimits(capacity.Limits{Memory: 100 * mb})
 		_, lacks := capacity.Lacks(spare.Space(), member.Space())
 		require.Equal(t, !persistent, lacks)
 	}
@@ -165,7 +169,8 @@ func TestOnlyInMemorySpareNeedsMemoryForValues(t *testing.T) {
 
 func TestLagTakesTheMemoryOfAPersistentMemberInProportion(t *testing.T) {
 	var m capacity.Meter
-	m.SetLimits(capacity.Limits{Memory: 80 * mb, Persistent: true})
+	m.EnablePersistence()
+	m.SetLimits(capacity.Limits{Memory: 80 * mb})
 	m.SetUsage(&capacity.Usage{Stored: 1000 * mb, Heap: 10 * mb})
 	hasRoom := func(stored int64) bool { return capacity.HasRoomToReach(m.Space(), stored) }
 	require.Equal(t, []bool{true, false}, []bool{hasRoom(6000 * mb), hasRoom(8000 * mb)})

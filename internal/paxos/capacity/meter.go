@@ -24,7 +24,6 @@ type Limits struct {
 	// DiskUsed is the part of Disk that was in use when the durable entries had the footprint
 	// Durable.
 	DiskUsed, Durable int64
-	Persistent        bool
 }
 
 // Meter compares the usage of a node with its limits. The zero value has no limits.
@@ -39,10 +38,13 @@ type Meter struct {
 	staysFull bool
 }
 
+// EnablePersistence records that the node has a data directory. Call it before SetLimits.
+func (m *Meter) EnablePersistence() { m.space.Persistent = true }
+
 // SetLimits records a measurement.
 func (m *Meter) SetLimits(l Limits) {
 	formerLimit := m.space.Gauges[paxos.Memory].Limit
-	m.limits, m.space.Persistent = l, l.Persistent
+	m.limits = l
 	quota, diskMargin := min(l.Quota, Unlimited), min(l.Disk/marginDivisor, maxDiskMargin)
 	m.space.Gauges = [paxos.Resources]paxos.Gauge{
 		paxos.Quota:  {Limit: quota, Margin: quota / marginDivisor},

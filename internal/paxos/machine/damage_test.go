@@ -364,7 +364,7 @@ func TestPassThatCannotSettleKeyIsNotStored(t *testing.T) {
 	l.Run(checkTime)
 	a, b := l.Nodes["a"], l.Nodes["b"]
 	l.Input(a, func(out *paxos.Output) {
-		a.SetLimits(l.Now, capacity.Limits{Memory: smallMemory, Persistent: true}, out)
+		a.SetLimits(l.Now, capacity.Limits{Memory: smallMemory}, out)
 	})
 	for i := range churnKeys {
 		key := paxos.Key(fmt.Sprint(i, strings.Repeat("x", keyBytes)))

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
-	"github.com/paxoskv/paxoskv/internal/paxos/capacity"
 )
 
 // deployLab is a lab whose nodes, one per letter, exchange capabilities and stop cleanly.
@@ -44,7 +43,7 @@ func (l *deployLab) up(names string, size int) {
 		if strings.Contains(l.persistent, name) {
 			n := l.Nodes[name]
 			n.Member.Resume(l.incarnation, nil, paxos.SavedMarks{}, nil)
-			l.Input(n, func(out *paxos.Output) { n.SetLimits(l.Now, capacity.Limits{Persistent: true}, out) })
+			n.Member.EnablePersistence()
 		}
 	}
 }

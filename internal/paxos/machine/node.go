@@ -88,6 +88,7 @@ func NewNode(self paxos.NodeID, creation uint32, size int, seed uint64, t paxos.
 // durable, and lets the acceptor evict values. See Writes and ValuesRead.
 func (n *Node) EnablePersistence() {
 	n.persistent = true
+	n.Member.EnablePersistence()
 	n.Acceptor.KeepValuesOnDisk(cmp.Or(n.timing.CacheBytes, paxos.DefaultTiming.CacheBytes))
 }
 
@@ -157,6 +158,11 @@ func (n *Node) PeerUp(now int64, name string, creation uint32, out *paxos.Output
 // membership.Unconnected.
 func (n *Node) SetUnconnected(now int64, a membership.Unconnected, out *paxos.Output) {
 	n.stepMembership(now, out, func(w *paxos.Output) { n.Member.SetUnconnected(a, w) })
+}
+
+// SetSeeds records the configured peers. See membership.Member.SetSeeds.
+func (n *Node) SetSeeds(now int64, names []string, out *paxos.Output) {
+	n.stepMembership(now, out, func(*paxos.Output) { n.Member.SetSeeds(names) })
 }
 
 // PeerDown records that the connection to a peer is lost.

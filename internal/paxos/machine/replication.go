@@ -23,6 +23,7 @@ func (n *Node) runMember(out *paxos.Output, f func(*paxos.Output)) {
 		n.followMember() // the handover of suspicions must begin before the next vote
 	}
 	n.refreshVoters()
+	n.Member.FindOlderCluster(n.clock.now)
 	if len(doubts) > 0 {
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.SettleAbove(doubts, w) })
 	}

@@ -102,7 +102,7 @@ func TestTombstonesDoNotPreventThePassThatFreesThem(t *testing.T) {
 	a := l.Nodes["a"]
 	used := a.View().Footprint()
 	l.Input(a, func(out *paxos.Output) {
-		a.SetLimits(l.Now, capacity.Limits{Disk: used * 100 / 99, DiskUsed: used, Durable: used, Persistent: true}, out)
+		a.SetLimits(l.Now, capacity.Limits{Disk: used * 100 / 99, DiskUsed: used, Durable: used}, out)
 	})
 	l.Run(checkTime)
 	gauge := a.View().Space("a").Gauges[paxos.Disk]

@@ -46,6 +46,8 @@ func (n *Node) startNow(id paxos.OpID, r *paxos.Request, out *paxos.Output) {
 		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Found, Entry: e})
 	case r.Kind == paxos.ReadLocal:
 		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Done})
+	case r.Writes() && !r.Internal && n.Member.RefusesWrites():
+		out.Results = append(out.Results, paxos.Result{Op: id, Kind: paxos.Refused, Sent: r.IsRetry()})
 	default:
 		n.runVolatile(out, func(w *paxos.Output) { n.proposer.Start(id, *r, w) })
 	}

@@ -49,20 +49,6 @@ func TestSuccessorOfCrashedMemberWaits(t *testing.T) {
 	l.requireUsualDelay("abc", "bcx")
 }
 
-func TestSuccessorOfPersistentMemberWaitsUnlessKnownAsPersistent(t *testing.T) {
-	inMemory := withPersistent("abc")
-	older := func(l *deployLab) {
-		l.persistent, l.released = "abcx", "x"
-		l.drop = func(e paxos.Envelope) bool { return is[paxos.Space](e) && e.From.Name == "x" }
-	}
-	for _, configure := range []func(*deployLab){inMemory, older} {
-		l := newDeployLab(t, "abc", "", configure)
-		l.stopCleanly("a")
-		l.up("x", 99)
-		l.requireUsualDelay("abc", "bcx")
-	}
-}
-
 func TestPersistentSuccessorPrecedesInMemorySpare(t *testing.T) {
 	l := newDeployLab(t, "abc", "x", withPersistent("abcy"))
 	l.stopCleanly("a")

@@ -37,7 +37,7 @@ func newVacancyLab(t *testing.T, members string) vacancyLab {
 // limitMemory sets the memory of a. The other nodes have no limit, so only a proposes a vacancy.
 func (l vacancyLab) limitMemory(bytes int64) {
 	a := l.Nodes["a"]
-	l.Input(a, func(out *paxos.Output) { a.SetLimits(l.Now, capacity.Limits{Memory: bytes, Persistent: true}, out) })
+	l.Input(a, func(out *paxos.Output) { a.SetLimits(l.Now, capacity.Limits{Memory: bytes}, out) })
 }
 
 // do runs a request on a, and returns its result.

@@ -222,8 +222,10 @@ func TestRecoveryRemovesNoSurvivor(t *testing.T) {
 			l.wipe("bc" + spare)
 			l.drop = nil
 			l.up("abc" + spare)
-			l.await("all members vote", func() bool { return len(l.voters()) == 4 })
-			require.Equal(t, paxos.Found, l.do(paxos.Request{Kind: paxos.Get, Key: "acknowledged"}).Kind, "the entry is lost")
+			l.await("the survivors wait", func() bool { return len(l.Nodes["a"].Member.WithoutState()) > 0 })
+			l.Run(2 * paxos.DefaultTiming.Replace)
+			require.EqualValues(t, 1, l.config().Epoch)
+			require.True(t, l.Nodes["d"].Acceptor.Entry("acknowledged").Live(), "the entry is lost")
 		})
 	}
 }

@@ -52,10 +52,13 @@ func (v View) Unmerged() []paxos.NodeID { return v.node.Member.Unmerged() }
 // Foreign returns the other clusters that this node has encountered.
 func (v View) Foreign() []paxos.ClusterID { return v.node.Member.Foreign() }
 
-// InOlderCluster returns those of the named nodes that belong to an older cluster than this node's.
-func (v View) InOlderCluster(now int64, names []string) []string {
-	return v.node.Member.InOlderCluster(now, names)
-}
+// InOlderCluster returns nodes of an older cluster that this node's cluster has met. While there
+// are any, writes end as paxos.Refused.
+func (v View) InOlderCluster() []string { return v.node.Member.InOlderCluster() }
+
+// WithoutState returns the members of a persistent cluster that run without their state, if only
+// their data directories or an operator can restore the quorum.
+func (v View) WithoutState() []string { return v.node.Member.WithoutState() }
 
 // Quorum reports whether a quorum of members is directly connected.
 func (v View) Quorum() bool { return v.node.Member.Quorum() }
@@ -75,7 +78,8 @@ func (v View) Standing() paxos.Standing { return v.node.Member.Standing() }
 // Merging returns the progress of the running merge, or zeros.
 func (v View) Merging() (read, slots int) { return v.node.Member.Merging() }
 
-// BootstrapBlocked reports whether Refusals prevent the bootstrap of a new cluster.
+// BootstrapBlocked reports whether Refusals or Unaccounted seeds prevent the bootstrap of a new
+// cluster.
 func (v View) BootstrapBlocked() bool { return v.node.Member.BootstrapBlocked() }
 
 // DeclinesBootstrap reports whether this node is without a cluster because it may only join one.
@@ -83,6 +87,12 @@ func (v View) DeclinesBootstrap() bool { return v.node.Member.DeclinesBootstrap(
 
 // Refusals returns the running nodes with which a handshake is refused.
 func (v View) Refusals() []membership.Refusal { return v.node.Member.Refusals() }
+
+// Unaccounted returns the seeds among which a cluster may exist, if they are a quorum.
+func (v View) Unaccounted() []string { return v.node.Member.Unaccounted() }
+
+// MixedFounders returns the in-memory nodes that a bootstrap would need beside persistent ones.
+func (v View) MixedFounders() []string { return v.node.Member.MixedFounders() }
 
 // Supports reports whether this node or a connected peer has a capability.
 func (v View) Supports(node string, c paxos.Capability) paxos.Support {

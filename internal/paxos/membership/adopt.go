@@ -27,13 +27,14 @@ func (m *Member) adoptIfNewer(from paxos.NodeID, c *paxos.Config, out *paxos.Out
 }
 
 // follows reports whether this node leaves its cluster for c, a re-bootstrap of it. It does if it
-// voted for c, or if it is a spare without a quorum and so has no vote to lose.
+// voted for c, or if it is a spare of an in-memory cluster without a quorum, and so has nothing to
+// lose.
 func (m *Member) follows(c *paxos.Config) bool {
 	if c.Former != m.cfg.Cluster {
 		return false
 	}
 	voted := m.bootstrap.Vote.Config
-	return !m.cfg.Has(m.self) && !m.Quorum() || voted != nil && voted.Cluster == c.Cluster
+	return !m.cfg.Has(m.self) && !m.Quorum() && !m.hasPersistentMember() || voted != nil && voted.Cluster == c.Cluster
 }
 
 // noteForeign logs a warning, once per cluster, about another cluster. Two clusters never combine.
@@ -47,7 +48,7 @@ func (m *Member) noteForeign(c *paxos.Config, out *paxos.Output) {
 	m.foreign[c.Cluster] = struct{}{}
 	out.Notes = append(out.Notes, paxos.Note{Warn: true, Text: fmt.Sprintf(
 		"detected another cluster: %s (members %v), while this node belongs to %s; two clusters never combine, "+
-			"so restart the nodes of one of them without their state", c.Cluster, c.Members(), m.cfg.Cluster)})
+			"and the younger one refuses writes, so restart its nodes without their state: see docs/operating/split-cluster.md", c.Cluster, c.Members(), m.cfg.Cluster)})
 }
 
 // Foreign returns the IDs of the other clusters that this node has detected, in order.
@@ -75,7 +76,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	newCluster := c.Cluster != m.cfg.Cluster
 	if newCluster {
 		m.bootstrap, m.former = paxos.ConfigAcceptor{}, m.cfg
-		m.replication.caughtUp = 0
+		m.replication.caughtUp, m.older.reported = 0, nil
 	}
 	cfg := c.Clone()
 	m.noteConfigChange(m.cfg, &cfg, out)
@@ -86,6 +87,7 @@ func (m *Member) adopt(c *paxos.Config, out *paxos.Output) {
 	m.vacancy.replies, m.vacancy.confirmed, m.isRecoveryBarred = nil, nil, false
 	m.adoptMarks(newCluster, previous.Epoch)
 	m.adoptCapabilities(previous)
+	m.adoptStorages(previous)
 	m.persist(out)
 	m.reroute()
 	m.startMerge(out)

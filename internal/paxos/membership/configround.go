@@ -29,6 +29,7 @@ func (m *Member) Tick(now int64, out *paxos.Output) {
 	if now-m.lastHelloResend >= m.timing.HelloInterval {
 		m.lastHelloResend = now
 		m.resendHellos(out)
+		m.reportOlderCluster(out)
 		m.repeatSpace(out)
 		m.tickLag()
 	}
@@ -105,10 +106,10 @@ func (m *Member) rank(s step) int64 {
 	return int64(i)
 }
 
-// propose starts phase 1 for a step, unless unmerged members block a resize or refusals block a
+// propose starts phase 1 for a step, unless unmerged members block a resize or peers block a
 // bootstrap.
 func (m *Member) propose(now int64, s step, out *paxos.Output) {
-	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.startsEmpty() && m.blocksBootstrap(s.others) {
+	if s.kind.resizes() && len(m.Unmerged()) > 0 || s.startsEmpty() && m.blocksBootstrap(s.others, s.kind == stepBootstrap) {
 		return
 	}
 	m.counter = max(m.counter, m.next.Promised.Counter, m.bootstrap.Promised.Counter) + 1
@@ -251,7 +252,7 @@ func (m *Member) resumeAccepted(now int64, s step, last paxos.ConfigVote, r *con
 		if slices.ContainsFunc(last.Config.Reset.Sources, func(n paxos.NodeID) bool { return !m.hasRestarted(n) }) {
 			return nil // completing it needs the votes of the survivors
 		}
-		c := paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
+		c := paxos.NewConfig(m.clusterID(now), m.size, m.founders(initialMembers(r)))
 		c.Former = last.Config.Former // none of its state is left
 		return &c
 	case s.kind == stepRebootstrap && (last.Config.Former != m.cfg.Cluster || r.dropsSurvivorState(last.Config)):
@@ -275,7 +276,7 @@ func (r *configRound) dropsSurvivorState(c *paxos.Config) (yes bool) {
 func (m *Member) configAfter(now int64, s step, r *configRound) paxos.Config {
 	switch s.kind {
 	case stepBootstrap:
-		return paxos.NewConfig(m.clusterID(now), m.size, initialMembers(r))
+		return paxos.NewConfig(m.clusterID(now), m.size, m.founders(initialMembers(r)))
 	case stepAdd:
 		if m.roleOf(s.new) == paxos.Standby { // a merge lets it keep its copy
 			return m.cfg.Replace(paxos.NodeID{}, s.new)

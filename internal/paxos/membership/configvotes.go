@@ -14,6 +14,7 @@ func (m *Member) configAcceptorFor(env paxos.Envelope, recovery bool, former pax
 	case m.HasLostState(): // even as a spare
 	case m.departure == paxos.Left: // a handover must not count on this member
 	case m.awaitsCluster():
+	case env.Cluster == 0 && former != 0 && m.forbidsRebootstrap():
 	case env.Cluster == 0 && env.Epoch == 0:
 		if m.cfg.Cluster == 0 || former == m.cfg.Cluster && m.mayLeave() {
 			return &m.bootstrap
@@ -64,7 +65,7 @@ func (m *Member) onConfigAccept(env paxos.Envelope, q paxos.ConfigAccept, out *p
 	if x == nil {
 		return
 	}
-	if x == &m.bootstrap && len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members()) {
+	if x == &m.bootstrap && len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members(), q.Vote.Config.Former == 0) {
 		m.send(paxos.NodeID{Name: env.From.Name}, m.hello(false), out) // the Hello lists the refusals
 		return
 	}

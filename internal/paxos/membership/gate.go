@@ -6,10 +6,10 @@ import "github.com/paxoskv/paxoskv/internal/paxos"
 func (m *Member) Step(now int64, env paxos.Envelope, out *paxos.Output) {
 	switch b := env.Body.(type) {
 	case paxos.ConfigChosen:
-		m.adoptIfNewer(env.From, b.Config, out)
+		m.onConfigChosen(now, env, b.Config, out)
 		return
 	case paxos.ConfigRequest:
-		m.send(env.From, paxos.ConfigChosen{Config: m.cfg}, out)
+		m.onConfigRequest(env, out)
 		return
 	case paxos.Leave:
 		m.onLeave(env.From, b, out)

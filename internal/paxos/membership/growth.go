@@ -24,7 +24,7 @@ func (m *Member) refuseGrowFromOne() string {
 		return ""
 	}
 	sole := m.cfg.Seats[0].Node
-	remedy := fmt.Sprintf("start %d more with size %d that join %s, then retry", size-nodes, size, sole.Name)
+	remedy := fmt.Sprintf("start %s with size %d that join %s, then retry", m.moreNodes(size-nodes), size, sole.Name)
 	if foreign := m.foreignPeers(); len(foreign) > 0 {
 		remedy = fmt.Sprintf("restart the nodes of other clusters (%s) without their state, or %s", list(foreign), remedy)
 	}
@@ -34,10 +34,20 @@ func (m *Member) refuseGrowFromOne() string {
 	return fmt.Sprintf("growing from size 1 to %d needs %d connected nodes, but the cluster has only %d: %s", size, size, nodes, remedy)
 }
 
-// spares returns the seatCandidates whose names have no seat.
+// spares returns the seatCandidates that suit the cluster, and whose names have no seat.
 func (m *Member) spares() []paxos.NodeID {
 	members := m.cfg.Members()
-	return slices.DeleteFunc(m.seatCandidates(), func(n paxos.NodeID) bool { return containsName(members, n.Name) })
+	return slices.DeleteFunc(m.seatCandidates(), func(n paxos.NodeID) bool {
+		return containsName(members, n.Name) || !m.suitsCluster(n)
+	})
+}
+
+// moreNodes returns the number of nodes that a resize lacks, and their kind if that matters.
+func (m *Member) moreNodes(count int) string {
+	if m.hasPersistentMember() {
+		return fmt.Sprintf("%d more with a data directory", count)
+	}
+	return fmt.Sprintf("%d more", count)
 }
 
 // foreignPeers returns the names of the connected nodes that belong to another cluster.
@@ -57,7 +67,7 @@ func (m *Member) wantGrowFromOne() (step, bool) {
 	}
 	sole, spares := m.cfg.Seats[0].Node, slices.DeleteFunc(m.spares(), unready)
 	s := step{name: fmt.Sprint("grow from one ", m.cfg.Epoch), kind: stepGrowFromOne, others: spares}
-	return s, m.Quorum() && !unready(sole) && 1+len(spares) >= m.resize.target
+	return s, m.Quorum() && !unready(sole) && !m.awaitsSpace(sole) && 1+len(spares) >= m.resize.target
 }
 
 // chooseNewMembers returns the grown configuration, with spares to which the sole member has
@@ -153,7 +163,7 @@ func (m *Member) noteGrowth(c *paxos.Config, out *paxos.Output) {
 	if m.size != 1 || !c.GrewFromOne() {
 		return
 	}
-	out.Notes = append(out.Notes, paxos.Note{Warn: !m.persistent, Text: fmt.Sprintf(
+	out.Notes = append(out.Notes, paxos.Note{Warn: !m.isPersistent(), Text: fmt.Sprintf(
 		"this node was started with size 1, so it can bootstrap a second cluster if it restarts without its state: "+
 			"start it with size %d from now on, and have it join the other members", c.Size)})
 }

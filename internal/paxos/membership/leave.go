@@ -23,8 +23,6 @@ type peerLeave struct {
 	// leaving is set once the peer has sent a Leave. promised is set if this node has replied that
 	// it stays.
 	leaving, promised bool
-	// isPersistent is that of the peer's Leave.
-	isPersistent bool
 	// succeeded is set if a node with a new name has connected since the peer's Leave: see
 	// wantSuccession.
 	succeeded bool
@@ -66,22 +64,22 @@ func (m *Member) tickLeave(out *paxos.Output) {
 func (m *Member) sendLeave(out *paxos.Output) {
 	for _, name := range m.names {
 		if m.Supports(name, paxos.CapLeave) == paxos.IsSupported {
-			m.send(m.peers[name].id, paxos.Leave{Incarnation: m.incarnation.Incarnation, Persistent: m.persistent}, out)
+			m.send(m.peers[name].id, paxos.Leave{Incarnation: m.incarnation.Incarnation, Persistent: m.isPersistent()}, out)
 		}
 	}
 }
 
-// onLeave records that a peer is leaving, and replies whether this node stays. An in-memory spare
-// declines to replace a persistent member. Otherwise stopping a whole cluster could move its state
-// from the disks to such spares.
+// onLeave records that a peer is leaving, and replies whether this node stays. A spare declines if
+// it cannot take the peer's seat.
 func (m *Member) onLeave(from paxos.NodeID, q paxos.Leave, out *paxos.Output) {
 	p := m.peers[from.Name]
 	if p == nil || p.hello.Incarnation != q.Incarnation {
 		return
 	}
-	suitable := m.cfg.Has(m.self) || m.role != paxos.Seatless && (m.persistent || !q.Persistent)
+	m.recordStorage(p, from, storageFor(q.Persistent))
+	suitable := m.cfg.Has(m.self) || m.role != paxos.Seatless && m.mayTakeSeat(m.self, from)
 	stays := m.departure == paxos.Staying && suitable && (m.cfg.Has(m.self) || !m.lacksRoom(m.self))
-	p.leave.leaving, p.leave.promised, p.leave.isPersistent = true, p.leave.promised || stays, q.Persistent
+	p.leave.leaving, p.leave.promised = true, p.leave.promised || stays
 	m.send(from, paxos.LeaveReply{Leaver: q.Incarnation, Incarnation: m.incarnation.Incarnation, Stays: stays}, out)
 	m.checkDeparture()
 }
@@ -103,7 +101,7 @@ func (m *Member) stays(n paxos.NodeID) bool {
 		return false
 	}
 	if m.Supports(n.Name, paxos.CapLeave) == paxos.Unsupported {
-		return m.cfg.Has(n) || !m.persistent
+		return m.cfg.Has(n) || !m.isPersistent()
 	}
 	p := m.peers[n.Name]
 	return p.leave.stays && !p.leave.leaving
@@ -160,11 +158,10 @@ func (m *Member) wantHandover() (step, bool) {
 		return step{}, false
 	}
 	up := m.Up()
-	spare, found := m.stayingSpare()
-	if !found || slices.ContainsFunc(up, func(n paxos.NodeID) bool { return !m.votes(n) || !m.isMerged(n) }) {
+	if slices.ContainsFunc(up, func(n paxos.NodeID) bool { return !m.votes(n) || !m.isMerged(n) }) {
 		return step{}, false
 	}
-	s := step{kind: stepHandover, old: m.self, new: spare, delay: m.timing.Settle}
+	s := step{kind: stepHandover, old: m.self, delay: m.timing.Settle}
 	s.proposers = slices.DeleteFunc(up, func(n paxos.NodeID) bool { return !m.isLeaving(n) })
 	absent := slices.DeleteFunc(m.cfg.Members(), m.present)
 	if len(absent) > 0 {
@@ -174,8 +171,9 @@ func (m *Member) wantHandover() (step, bool) {
 	} else if m.dispensable != nil && *m.dispensable != m.cfg.Epoch {
 		s.delay = m.timing.Replace / 2
 	}
-	s.name = "hand over " + s.old.String()
-	return s, true
+	spare, found := m.stayingSpare(s.old)
+	s.name, s.new = "hand over "+s.old.String(), spare
+	return s, found
 }
 
 // hasPromised reports whether this node has replied to the Leave of n that it stays.
@@ -184,9 +182,10 @@ func (m *Member) hasPromised(n paxos.NodeID) bool {
 	return p != nil && p.leave.promised
 }
 
-// stayingSpare returns the first spare that stays and whose name has no seat.
-func (m *Member) stayingSpare() (paxos.NodeID, bool) {
-	for _, n := range m.seatCandidates() {
+// stayingSpare returns the first candidate for the seat of old that stays and whose name has no
+// seat.
+func (m *Member) stayingSpare(old paxos.NodeID) (paxos.NodeID, bool) {
+	for _, n := range m.candidatesFor(old) {
 		if m.stays(n) && !containsName(m.cfg.Members(), n.Name) {
 			return n, true
 		}

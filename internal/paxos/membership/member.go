@@ -81,6 +81,9 @@ type Member struct {
 	graceEnd    int64
 	resize      resize
 	unconnected Unconnected
+	// seeds is the last argument of SetSeeds.
+	seeds []string
+	older older
 	// noBootstrap is set by DisableBootstrap.
 	noBootstrap bool
 	// relays are the current routes, and sentLinks is the list of connections that was last
@@ -90,8 +93,6 @@ type Member struct {
 	// progress and check detect a rolled-back data directory: see progress.go and rollback.go.
 	progress progress
 	check    check
-	// persistent reports that this node has a data directory.
-	persistent bool
 	// arrival and departure are the progress of this node's start and clean stop: see successor.go
 	// and leave.go.
 	arrival   arrival
@@ -126,6 +127,10 @@ type peer struct {
 	forecast *paxos.Forecast
 	// intactIn is the epoch of its last Intact on this connection, or 0.
 	intactIn paxos.Epoch
+	// storages has the storage of its member IDs: see durability.go.
+	storages map[paxos.NodeID]storage
+	// awaitsCluster is set if it has requested a configuration on this connection, and had none.
+	awaitsCluster bool
 }
 
 // NewMember returns an uninitialized member. seed must be random, because it determines the IDs of
@@ -282,7 +287,7 @@ func (m *Member) PeerUp(name string, out *paxos.Output) {
 func (m *Member) PeerDown(name string, out *paxos.Output) {
 	if p := m.peers[name]; p != nil {
 		p.connected, p.links = false, nil
-		p.forecast, p.intactIn = nil, 0
+		p.forecast, p.intactIn, p.awaitsCluster = nil, 0, false
 		p.capabilities, p.exchange = capabilities{}, exchange{}
 		m.onPeerChanged(p)
 		m.prunePeers(name)

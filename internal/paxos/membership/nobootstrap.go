@@ -28,6 +28,15 @@ func (m *Member) DeclinesBootstrap() bool {
 	return m.awaitsCluster() || wants && s.startsEmpty()
 }
 
+// onConfigRequest sends this node's configuration. A sender without one may be a node that only
+// joins, which sends no Hello to show that it has no cluster.
+func (m *Member) onConfigRequest(env paxos.Envelope, out *paxos.Output) {
+	if p := m.peers[env.From.Name]; p != nil && p.connected {
+		p.awaitsCluster = env.Cluster == 0
+	}
+	m.send(env.From, paxos.ConfigChosen{Config: m.cfg}, out)
+}
+
 // greeting returns the message with which this node announces its state. That is its Hello, or a
 // request for the peer's configuration while it awaits a cluster.
 func (m *Member) greeting(reply bool) paxos.Body {

@@ -9,22 +9,97 @@ import (
 
 // Of two clusters that were meant to be one, the younger was bootstrapped by mistake, and lacks the
 // keys of the older. Both sides order the clusters in the same way, so only one considers itself
-// the younger.
+// the younger. Its nodes refuse the writes of clients, and still serve reads and backups.
+//
+// A node that finds the older cluster repeatedly sends its configuration to the other nodes of its
+// own cluster. A member forwards such a report to the spares, which may be connected only to the
+// members. No report is forwarded in a circle, so all expire once their cause is gone.
 
-// maxClockLead is how far in the future a bootstrap may seem to be because of a wrong clock, in
-// seconds.
-const maxClockLead = 24 * 60 * 60
+const (
+	// maxClockLead is how far in the future a bootstrap may seem to be because of a wrong clock, in
+	// seconds.
+	maxClockLead = 24 * 60 * 60
+	// olderReportLife is how long a report of an older cluster counts, in multiples of
+	// Timing.HelloInterval.
+	olderReportLife = 5
+)
 
-// InOlderCluster returns those of the named nodes that belong to an older cluster than this node's,
-// in order. A node counts until it reports another cluster, also while it is disconnected: this
-// node's cluster does not gain the missing keys when the other one restarts.
-func (m *Member) InOlderCluster(now int64, names []string) (nodes []string) {
+// older is what this node knows of a cluster that is older than its own.
+type older struct {
+	// found is its configuration according to nodes, which are those of its nodes that this node has
+	// found itself. It is nil if there are none.
+	found *paxos.Config
+	nodes []string
+	// reported is its configuration according to a node of this cluster, or nil. expires is the
+	// value of Member.helloResends at which that report ends.
+	reported *paxos.Config
+	expires  int
+}
+
+// RefusesWrites reports whether this node's cluster has met an older one.
+func (m *Member) RefusesWrites() bool { return m.older.found != nil || m.older.reported != nil }
+
+// InOlderCluster returns, in order, the nodes of an older cluster that this node has found, or else
+// the members of one that was reported to it. It returns nil unless RefusesWrites.
+func (m *Member) InOlderCluster() []string {
+	if m.older.found == nil && m.older.reported != nil {
+		return paxos.Names(m.older.reported.Members())
+	}
+	return m.older.nodes
+}
+
+// FindOlderCluster updates the result of RefusesWrites. Call it after each input of the member. now
+// is the wall clock.
+//
+// A seed counts until it reports another cluster, also while it is disconnected: this node's
+// cluster does not gain the missing keys when the other one restarts.
+func (m *Member) FindOlderCluster(now int64) {
+	o := &m.older
+	if len(m.foreign) == 0 && o.found == nil {
+		return
+	}
+	o.found, o.nodes = nil, nil
 	for _, name := range m.names {
-		if precedes(&m.peers[name].hello.Config, m.cfg, now) && slices.Contains(names, name) {
-			nodes = append(nodes, name)
+		p := m.peers[name]
+		c := &p.hello.Config
+		if precedes(c, m.cfg, now) && (p.connected || slices.Contains(m.seeds, name)) && !m.hasEnded(c) {
+			o.found, o.nodes = c, append(o.nodes, name)
 		}
 	}
-	return nodes
+}
+
+// hasEnded reports whether all members of another cluster have restarted, and this node's cluster
+// is in-memory. Nothing is then left of the other cluster, although a spare still reports it.
+func (m *Member) hasEnded(c *paxos.Config) bool {
+	mayHaveState := func(n paxos.NodeID) bool { return !m.hasRestarted(n) }
+	return !m.hasPersistentMember() && !slices.ContainsFunc(c.Acceptors(), mayHaveState)
+}
+
+// onConfigChosen adopts a configuration, or takes it as the report of an older cluster.
+func (m *Member) onConfigChosen(now int64, env paxos.Envelope, c *paxos.Config, out *paxos.Output) {
+	m.adoptIfNewer(env.From, c, out)
+	if env.Cluster == m.cfg.Cluster && precedes(c, m.cfg, now) {
+		m.older.reported, m.older.expires = c, m.helloResends+olderReportLife
+	}
+}
+
+// reportOlderCluster sends the configuration of an older cluster to the nodes of this one, and lets
+// a report expire. Call it once per Timing.HelloInterval.
+func (m *Member) reportOlderCluster(out *paxos.Output) {
+	o := &m.older
+	if m.helloResends >= o.expires {
+		o.reported = nil
+	}
+	if !m.RefusesWrites() {
+		return
+	}
+	c, isMember := cmp.Or(o.found, o.reported).Clone(), m.cfg.Has(m.self)
+	for _, n := range m.Nodes() {
+		isDue := o.found != nil && m.cfg.Has(n) || isMember && !m.cfg.Has(n)
+		if n != m.self && isDue && m.peers[n.Name].hello.Config.Cluster == m.cfg.Cluster {
+			m.send(n, paxos.ConfigChosen{Config: &c}, out)
+		}
+	}
 }
 
 // precedes reports whether a is the configuration of an older cluster than that of b. A

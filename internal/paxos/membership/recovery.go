@@ -11,7 +11,7 @@ import (
 // have their state. The ordinary rules can then never choose anything, because a member that
 // restarts without its state has a new member ID. Once a node is running for every seat, the
 // survivors continue. They form the next epoch if they store everything that was chosen. Otherwise
-// they re-bootstrap as a new cluster.
+// they re-bootstrap as a new cluster if they are in-memory, and wait for an operator if not.
 //
 // Survivors that store everything intersect every quorum, so their promises reveal a successor
 // configuration that may have been chosen. Unless it removes one of them, they complete it like any
@@ -167,10 +167,10 @@ func (m *Member) wantRecovery() (step, bool) {
 	s := step{kept: kept, others: others, delay: m.timing.Recover}
 	if m.canRecover(kept) {
 		s.name, s.kind = fmt.Sprint("recover ", m.cfg.Epoch, others), stepRecover
-	} else {
-		s.name, s.kind = fmt.Sprint("re-bootstrap ", m.cfg.Epoch, others), stepRebootstrap
+		return s, !slices.ContainsFunc(others, func(n paxos.NodeID) bool { return !m.mayRetakeSeat(n) })
 	}
-	return s, true
+	s.name, s.kind = fmt.Sprint("re-bootstrap ", m.cfg.Epoch, others), stepRebootstrap
+	return s, !m.forbidsRebootstrap()
 }
 
 // Missing returns the names of the members that a recovery waits for, or nil if this node has a

@@ -19,7 +19,7 @@ func (m *Member) mayReturn(n paxos.NodeID) bool {
 // after Timing.Replace.
 func (m *Member) wantRefill() (step, bool) {
 	for _, placeholder := range m.cfg.Vacated() {
-		if n, runs := m.runningAs(placeholder.Name); runs && slices.Contains(m.seatCandidates(), n) && !m.awaitsRole(n) {
+		if n, runs := m.runningAs(placeholder.Name); runs && slices.Contains(m.candidatesFor(placeholder), n) && !m.awaitsRole(n) {
 			return step{name: "return " + n.String(), kind: stepRefill, old: placeholder, new: n}, true
 		}
 	}

@@ -180,8 +180,8 @@ func (m *Member) refuseGrow() string {
 	spares, disconnected := len(m.spares()), m.disconnectedMembers()
 	nodes, need := len(m.cfg.Seats)-len(disconnected)+spares, paxos.Quorum(m.resize.target)
 	if nodes < need {
-		return fmt.Sprintf("size %d needs at least %d connected nodes, but has only %d: start %d more, then retry",
-			m.resize.target, need, nodes, need-nodes)
+		return fmt.Sprintf("size %d needs at least %d connected nodes, but has only %d: start %s, then retry",
+			m.resize.target, need, nodes, m.moreNodes(need-nodes))
 	}
 	if m.resize.begun || spares-(m.cfg.Size-len(m.cfg.Seats)) >= len(disconnected) {
 		return ""

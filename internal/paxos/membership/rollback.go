@@ -26,7 +26,6 @@ type check struct {
 // are the earlier incarnations that the directory records, and saved is the last result of
 // SavedMarks that it has, or zero.
 func (m *Member) Resume(incarnation uint64, earlier []paxos.Run, saved paxos.SavedMarks, out *paxos.Output) {
-	m.persistent = true
 	m.progress.earlier, m.progress.run = earlier, paxos.Run{Incarnation: incarnation}
 	if incarnation == m.self.Incarnation {
 		return // the first incarnation of a member cannot have lost anything

@@ -82,6 +82,11 @@ func (m *Member) seatCandidates() []paxos.NodeID {
 	return w
 }
 
+// candidatesFor returns the seatCandidates for the seat of old, or for a vacant one if old is zero.
+func (m *Member) candidatesFor(old paxos.NodeID) []paxos.NodeID {
+	return slices.DeleteFunc(m.seatCandidates(), func(n paxos.NodeID) bool { return !m.mayTakeSeat(n, old) })
+}
+
 // compatibleCluster reports whether a node of cluster c is uninitialized or belongs to this
 // cluster.
 func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c == m.cfg.Cluster }
@@ -90,7 +95,7 @@ func (m *Member) compatibleCluster(c paxos.ClusterID) bool { return c == 0 || c 
 // zero. A node whose name already has a seat may take only that one. Otherwise a member that has
 // not noticed a restart could give the earlier incarnation a second seat.
 func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
-	for _, n := range m.seatCandidates() {
+	for _, n := range m.candidatesFor(old) {
 		other := func(s paxos.Seat) bool { return s.Node.Name == n.Name && s.Node != old }
 		if !slices.ContainsFunc(m.cfg.Seats, other) && !m.awaitsRole(n) {
 			return n, true
@@ -103,7 +108,7 @@ func (m *Member) replacementFor(old paxos.NodeID) (paxos.NodeID, bool) {
 // no delay, because the old member ID can never return.
 func (m *Member) wantRestarted() (step, bool) {
 	for _, s := range m.cfg.Seats {
-		if n, up := m.runningAs(s.Node.Name); up && n.Follows(s.Node) {
+		if n, up := m.runningAs(s.Node.Name); up && n.Follows(s.Node) && m.mayTakeSeat(n, s.Node) {
 			return step{name: "restarted " + n.String(), kind: stepRestarted, old: s.Node, new: n}, true
 		}
 	}

@@ -110,6 +110,7 @@ func (m *Member) OnSpace(from paxos.NodeID, f paxos.Forecast) {
 	if known := m.SpaceOf(from.Name); known == nil || known.Serial < s.Serial {
 		m.followLag(p.id, known, s)
 		p.forecast = &f
+		m.recordStorage(p, from, storageFor(s.Persistent))
 		m.RefreshOutlook()
 	}
 }

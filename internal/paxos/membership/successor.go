@@ -45,7 +45,8 @@ func (m *Member) checkArrival(now int64) {
 	if a.done {
 		return
 	}
-	complete := m.cfg.Epoch > 0 && (len(m.cfg.Seats) == m.cfg.Size || m.role == paxos.Seatless) && len(m.Unavailable()) == 0
+	takesNoSeat := m.role == paxos.Seatless || !m.suitsCluster(m.self)
+	complete := m.cfg.Epoch > 0 && (len(m.cfg.Seats) == m.cfg.Size || takesNoSeat) && len(m.Unavailable()) == 0
 	if complete && !a.complete {
 		a.since = now
 	}
@@ -106,7 +107,7 @@ func (m *Member) wantSuccession() (step, bool) {
 		if m.cfg.Has(m.self) {
 			succession.new, ok = m.successorOf(old)
 		} else {
-			succession.new, succession.proposers = m.self, m.seatCandidates()
+			succession.new, succession.proposers = m.self, m.candidatesFor(old)
 			ok = slices.Contains(succession.proposers, m.self) && !containsName(m.cfg.Members(), m.self.Name)
 		}
 		if ok {
@@ -117,16 +118,13 @@ func (m *Member) wantSuccession() (step, bool) {
 }
 
 // successorOf returns the first candidate for the seat of a member that has left, unless another
-// member is absent too: the candidate may be meant for that seat, while old only restarts. As in
-// onLeave, a persistent member needs a persistent successor.
+// member is absent too: the candidate may be meant for that seat, while old only restarts.
 func (m *Member) successorOf(old paxos.NodeID) (paxos.NodeID, bool) {
 	if len(m.Up()) < len(m.cfg.Seats)-1 {
 		return paxos.NodeID{}, false
 	}
-	for _, n := range m.seatCandidates() {
-		space := m.SpaceOf(n.Name)
-		keepsDurability := !m.peers[old.Name].leave.isPersistent || space != nil && space.Persistent
-		if keepsDurability && !containsName(m.cfg.Members(), n.Name) && !m.awaitsRole(n) {
+	for _, n := range m.candidatesFor(old) {
+		if !containsName(m.cfg.Members(), n.Name) && !m.awaitsRole(n) {
 			return n, true
 		}
 	}

@@ -203,7 +203,7 @@ func TestSpareWithoutRoomGetsNoSeatAndCopiesNothing(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	c.put(0, 200, valueBytes)
 	small := c.start("small", paxos.Standby)
-	c.limit(capacity.Limits{Disk: oneMB, Persistent: true}, "small")
+	c.limit(capacity.Limits{Disk: oneMB}, "small")
 	c.pass(1000)
 	require.Zero(t, small.live(), "it has copied keys")
 	var refused string
@@ -217,7 +217,7 @@ func TestSpareWithoutRoomGetsNoSeatAndCopiesNothing(t *testing.T) {
 	c.Stop("c")
 	c.pass(20_000)
 	require.False(t, small.hasSeat())
-	c.limit(capacity.Limits{Disk: 20 * oneMB, Persistent: true}, "small")
+	c.limit(capacity.Limits{Disk: 20 * oneMB}, "small")
 	c.awaitMembers("a", "b", "small")
 }
 
@@ -296,7 +296,7 @@ func TestDataOfFullMemberFitsEqualDisk(t *testing.T) {
 		c.put(0, (diskBytes*7/8-2*longBytes)/(valueBytes+200), valueBytes)
 		measure := func(name string) {
 			stored := int64(c.Nodes[name].stored())
-			c.limit(capacity.Limits{Disk: diskBytes, DiskUsed: stored, Durable: stored, Persistent: true}, name)
+			c.limit(capacity.Limits{Disk: diskBytes, DiskUsed: stored, Durable: stored}, name)
 		}
 		spare := c.start("spare", role)
 		for _, name := range []string{"spare", "a", "b", "c"} {

@@ -40,7 +40,7 @@ func (c *diskCluster) measure() {
 	for _, n := range c.All() {
 		used := n.View().Footprint()
 		c.Input(n, func(out *paxos.Output) {
-			n.SetLimits(c.Now, capacity.Limits{Disk: c.diskBytes, DiskUsed: used, Durable: used, Persistent: true}, out)
+			n.SetLimits(c.Now, capacity.Limits{Disk: c.diskBytes, DiskUsed: used, Durable: used}, out)
 		})
 	}
 	c.DeliverAll()

@@ -36,7 +36,7 @@ func TestRestoreCountsValueAtItsOwnSizeUnlessMembersAreOlder(t *testing.T) {
 		paxos.Found: newCluster(t, "a", "b", "c"),
 		paxos.Full:  newClusterWithOlderPeers(t, paxos.CapRestore),
 	} {
-		c.limit(capacity.Limits{Disk: 4 * oneMB, DiskUsed: 5 * oneMB / 2, Persistent: true}, "a", "b", "c")
+		c.limit(capacity.Limits{Disk: 4 * oneMB, DiskUsed: 5 * oneMB / 2}, "a", "b", "c")
 		require.Equal(t, paxos.Full, c.run("a", putOf(0, oneMB)).Kind)
 		require.Equal(t, paxos.Full, c.run("a", restoreOf(0, 3*oneMB/2)).Kind)
 		require.Equal(t, want, c.run("a", restoreOf(0, oneMB)).Kind, "the result of the restore")

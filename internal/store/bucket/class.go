@@ -25,9 +25,10 @@ const SessionTag = etf.Atom("paxos_kv_sessions")
 
 var hasSessionTag, _ = term.Prefix(etf.Tuple{SessionTag}) // the prefix is valid
 
-// classify sets the class of a write that has none, as far as the request shows it. It reports
-// whether the stored data may justify another class.
+// classify sets the class of a write that has none, as far as the request shows it, and marks one
+// of an internal key. It reports whether the stored data may justify another class.
 func classify(r *paxos.Request) (dependsOnData bool) {
+	r.Internal = r.Internal || isInternal(r.Key)
 	if r.Class != paxos.ClassData || r.Kind != paxos.Put && r.Kind != paxos.Swap {
 		return false
 	}

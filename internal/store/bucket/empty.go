@@ -54,6 +54,9 @@ func (b *Bucket) Generation(ctx context.Context) (paxos.Rev, error) {
 // EndGeneration erases the keys of one generation. It is safe to repeat: it never affects a
 // later generation.
 func (b *Bucket) EndGeneration(ctx context.Context, rev paxos.Rev) error {
+	if err := b.store.Driver.CheckWritable(); err != nil {
+		return err
+	}
 	_, err := b.store.own.run(ctx, paxos.Request{Kind: paxos.Release, Key: b.ownKey(generation), Rev: rev}, driver.Retry)
 	return err
 }

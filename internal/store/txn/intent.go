@@ -68,7 +68,7 @@ func (in *placedIntent) predecessor() *paxos.Entry {
 // resolution returns the swap or delete that replaces the intent with the outcome of its
 // transaction. It names the rev of the intent, so a late one changes nothing.
 func (in *placedIntent) resolution(committed bool) paxos.Request {
-	r := paxos.Request{Kind: paxos.Swap, Key: in.key, Rev: in.entry.Rev, Value: in.before, Class: paxos.ClassRelease}
+	r := paxos.Request{Kind: paxos.Swap, Key: in.key, Rev: in.entry.Rev, Value: in.before, Class: paxos.ClassRelease, Internal: true}
 	if committed && !in.isReadLock() {
 		r.Value = in.after
 	}
