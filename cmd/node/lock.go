@@ -41,9 +41,10 @@ SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2 and SIGALRM are forwarded to 
 for the key. SIGHUP and SIGINT stay ignored if they were, as under nohup; other ignored signals are reset.
 
 COMMAND keeps running while enough members reply to prevent an erasure. If the lock may be lost, as in a partition, or
-if this program is killed, the process group receives SIGTERM, and SIGKILL after --grace. COMMAND may overlap with the
-next holder if --grace is longer or the nodes' silence timeout is shorter than the default, if the machine is paused,
-or if the connections are reset.`
+if this program is killed, the process group receives SIGTERM, and SIGKILL after --grace. Once the key is known to be
+erased, it receives SIGKILL at once. COMMAND may overlap with the next holder if --grace is longer or the nodes' silence
+timeout is shorter than the default, if the machine is paused, or between the erasure and its detection, as after a
+reset of the connections.`
 
 // lockOptions are the flags of the lock command.
 type lockOptions struct {
@@ -88,7 +89,7 @@ func lockCommand(s *session) *cobra.Command {
 	c.Flags().BoolVar(&o.isText, "text-key", false, "take KEY as a text key, as the command kv and HTTP do")
 	c.Flags().BoolVar(&o.try, "try", false, "exit with status 6 if the key is locked, instead of waiting")
 	c.Flags().Func("wait", "exit with status 6 after this `TIME`, where 0 means --try (default no limit)", o.setWait)
-	config.Duration(c.Flags(), &o.grace, "grace", remote.DefaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop")
+	config.Duration(c.Flags(), &o.grace, "grace", remote.DefaultGrace, "`TIME` between SIGTERM and SIGKILL when COMMAND has to stop, unless the key is erased")
 	c.Flags().Lookup("output").Hidden = true
 	return c
 }
@@ -136,13 +137,8 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 	case err != nil:
 		return err
 	}
-	kill := make(chan time.Time, 1)
-	go func() {
-		if lostAt, loss := g.Wait(); loss != nil {
-			kill <- lostAt.Add(o.grace) // first, because standard error may block
-			notef(os.Stderr, "the lock may be lost, so the command is stopped: %v", loss)
-		}
-	}()
+	kill := make(chan time.Time, 2) // the end of the grace period, and the erasure
+	go o.stopOnLoss(g, kill)
 	var check sync.WaitGroup // it must not delay the command, because the lock may be lost meanwhile
 	check.Go(func() { warnOfOtherForms(context.WithoutCancel(ctx), l.Cluster, l.Key()) })
 	token := fmt.Sprintf("%s=%d", config.EnvOf("lock-token"), l.Token())
@@ -158,6 +154,22 @@ func (o lockOptions) run(ctx context.Context, l *remote.Lock, keeper *job.Keeper
 		return outcome{status: result.Status, text: err.Error()}
 	}
 	return exit(result.Status)
+}
+
+// stopOnLoss sends the times at which the job must be killed. The job has a grace period only while
+// the loss is suspected: once the key is erased, the next holder may be running.
+func (o lockOptions) stopOnLoss(g *remote.Guard, kill chan<- time.Time) {
+	lostAt, loss := g.Wait()
+	if loss == nil {
+		return
+	}
+	if loss != remote.ErrErased {
+		kill <- lostAt.Add(o.grace)
+		go notef(os.Stderr, "the lock may be lost, so the command is stopped: %v", loss) // it may block
+	}
+	if g.WaitErased() {
+		kill <- time.Now()
+	}
 }
 
 // warnOfOtherForms prints a warning for each key that has the text of the lock's key, and a holder

@@ -281,9 +281,23 @@ func TestLostLockKillsJobDespiteBlockedStderr(t *testing.T) {
 	expect.Eventually(t, "the job exits", func() bool { return gone(t, pid) })
 }
 
-func TestLockStopsJobWhenKeyIsErased(t *testing.T) {
+// The next holder may be running, so the job gets no time to clean up.
+func TestLockKillsJobAtOnceWhenKeyIsErased(t *testing.T) {
 	r := startCluster(t, "--nodes", "1", "--emptiable-bucket", "jobs")
-	cmd, _ := r.with("PAXOSKV_BUCKET=jobs").under(t, "job", "1m", "", "sleep 60")
+	cmd, out := r.with("PAXOSKV_BUCKET=jobs").under(t, "job", "1h", "trap 'echo cleans up; sleep 600' TERM; sleep 600 &", "wait")
+	r.shell(t, "empty jobs", "ok")
+	require.False(t, out.Scan(), out.Text())
+	require.Error(t, wait(t, cmd))
+	require.Equal(t, statusFailed, cmd.ProcessState.ExitCode())
+}
+
+func TestErasureEndsGracePeriodOfSuspectedLoss(t *testing.T) {
+	r := startCluster(t, "--nodes", "1", "--emptiable-bucket", "jobs")
+	cmd, out := r.with("PAXOSKV_BUCKET=jobs").under(t, "job", "1h", "trap 'echo cleans up; sleep 600' TERM; sleep 600 &", "wait")
+	r.shell(t, "pause-node 1", "ok")
+	require.True(t, out.Scan())
+	require.Equal(t, "cleans up", out.Text())
+	r.shell(t, "resume-node 1", "ok")
 	r.shell(t, "empty jobs", "ok")
 	require.Error(t, wait(t, cmd))
 	require.Equal(t, statusFailed, cmd.ProcessState.ExitCode())

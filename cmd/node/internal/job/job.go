@@ -39,7 +39,8 @@ type Spec struct {
 	Command []string
 	// Env is added to the environment in which the wrapper was started.
 	Env []string
-	// Stop delivers a deadline. The job then receives SIGTERM at once, and SIGKILL at the deadline.
+	// Stop delivers deadlines. The job receives SIGKILL at the earliest one, and SIGTERM at once
+	// unless that deadline has passed.
 	Stop <-chan time.Time
 	// Grace is the time between SIGTERM and SIGKILL after the wrapper was killed.
 	Grace time.Duration

@@ -168,7 +168,7 @@ func (k *Keeper) supervise(spec Spec, children <-chan os.Signal) (status syscall
 	var poll, kill <-chan time.Time
 	var killAt time.Time
 	terminate := func(at time.Time) {
-		if killAt.IsZero() {
+		if killAt.IsZero() && time.Until(at) > 0 {
 			k.signal(unix.SIGTERM)
 			k.signal(unix.SIGCONT) // it may be suspended
 		}

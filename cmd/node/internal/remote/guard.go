@@ -182,7 +182,11 @@ type Guard struct {
 	cancel context.CancelFunc
 	probes sync.WaitGroup
 	pongs  chan pong
-	erased chan struct{}
+	// erased is closed by noteErasure, once a member has reported that the key is erased.
+	erased      chan struct{}
+	noteErasure func()
+	// stopped is closed by Stop.
+	stopped <-chan struct{}
 	// view and degraded are copies from the lease, for the probes.
 	view     atomic.Pointer[status.Report]
 	degraded atomic.Bool
@@ -209,8 +213,9 @@ type pong struct {
 // confirmed the lock. ctx limits only that wait, which is at most leaseTime.
 func (l *Lock) startGuard(ctx context.Context, r status.Report) (*Guard, error) {
 	guarding, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	g := &Guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}, 1), confirmed: make(chan struct{}),
-		done: make(chan struct{}), lease: lease{view: r, pinged: make(map[string]time.Time)}}
+	g := &Guard{lock: l, cancel: cancel, pongs: make(chan pong), erased: make(chan struct{}), stopped: guarding.Done(),
+		confirmed: make(chan struct{}), done: make(chan struct{}), lease: lease{view: r, pinged: make(map[string]time.Time)}}
+	g.noteErasure = sync.OnceFunc(func() { close(g.erased) })
 	go g.run(guarding)
 	select {
 	case <-g.confirmed:
@@ -229,11 +234,26 @@ func (g *Guard) Stop() {
 	g.probes.Wait()
 }
 
+// ErrErased is the loss of a lock whose key is known to be erased, so that it may have another
+// holder already.
+var ErrErased = errors.New("the key was erased")
+
 // Wait waits until the lock may be lost, and returns since when and why. The error is nil if the
 // guard was stopped first.
 func (g *Guard) Wait() (lostAt time.Time, loss error) {
 	<-g.done
 	return g.lostAt, g.loss
+}
+
+// WaitErased waits until the key is known to be erased, which may be some time after Wait has
+// returned. It returns false if the guard is stopped first.
+func (g *Guard) WaitErased() bool {
+	select {
+	case <-g.erased:
+		return true
+	case <-g.stopped:
+		return false
+	}
 }
 
 func (g *Guard) run(ctx context.Context) {
@@ -260,7 +280,7 @@ func (g *Guard) run(ctx context.Context) {
 			g.loss = fmt.Errorf("fewer than %d of %d members have confirmed it for %v", g.lease.needed(), g.lease.view.Size, leaseTime)
 			return
 		case <-g.erased:
-			g.lostAt, g.loss = time.Now(), errors.New("the key was erased")
+			g.lostAt, g.loss = time.Now(), ErrErased
 			return
 		case <-ctx.Done():
 			return
@@ -342,7 +362,7 @@ func (g *Guard) probe(ctx context.Context, node string) {
 	}
 }
 
-// awaitErasure keeps a {lost, ...} subscription open on a member, and signals g.erased if the key
+// awaitErasure keeps a {lost, ...} subscription open on a member, and closes g.erased if the key
 // is erased. The reasons no_quorum and closed concern only that member, so it subscribes again
 // after them and after a reconnection.
 func (g *Guard) awaitErasure(ctx context.Context, node string) {
@@ -362,10 +382,7 @@ func (g *Guard) awaitErasure(ctx context.Context, node string) {
 		select {
 		case m := <-messages:
 			if event, _ := readNotification(m); errors.Is(event.Err, status.ErrErased) {
-				select {
-				case g.erased <- struct{}{}:
-				default:
-				}
+				g.noteErasure()
 				return
 			}
 			subscribed = 0
