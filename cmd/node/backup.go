@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/backup"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/base/progname"
+	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -24,17 +26,21 @@ writes wait only for a moment. Restore it with "paxoskv restore":
   paxoskv backup > keys.json
   paxoskv restore < keys.json
 
+A regular output file gets the mode 600, because the backup has all values.
 If the node stops, the backup continues on another. A backup that fails removes its output from a file.
 A bucket is written once it is complete. Until then, a large one waits in a temporary file in $TMPDIR.
-It omits the index of entities, which their hosts rebuild after a restore. If no reachable node has an intact copy
-of a value, it saves all other keys, prints that key, and exits with the status 9.
+It omits the index of entities, which their hosts rebuild after a restore.
 
-If a majority of the members is permanently lost, stop the other nodes, and save what their data directories have:
+The exit status is 9 if the file is valid, but incomplete: no reachable node has an intact copy of a value, --prefix
+has another notation than the keys, or --prefix separates entities from their messages and receipts.
+
+If a majority of the members is permanently lost, stop the other nodes, save what their data directories have, and
+restore that file into a new cluster:
 
   paxoskv backup --from-dir /data/node1 --from-dir /mnt/node4 > keys.json
 
-That contacts no node, and does not change the directories. Such a backup may lack writes, or parts of
-transactions. The command reports on standard error whether it can rule that out.`
+That contacts no node, and does not change the directories. Such a backup may lack writes, or parts of transactions.
+Unless the directories rule that out, the exit status is 9, and the file can still be restored.`
 
 func backupCommand(s *session) *cobra.Command {
 	a := s.newRemoteCommand("json")
@@ -48,7 +54,7 @@ func backupCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		o := backup.Options{Bucket: a.bucketFlag(c), Prefix: prefix, Notify: printNotice}
+		o := backup.Options{Bucket: a.bucketFlag(c), Prefix: prefix, OtherNotations: otherNotations(prefix.Term()), Notify: printNotice}
 		if len(*dirs) > 0 {
 			return salvageBackup(c.Context(), *dirs, o)
 		}
@@ -71,10 +77,7 @@ func (a *remoteCommand) bucketFlag(c *cobra.Command) *string {
 // backup writes a backup to standard output.
 func (a *remoteCommand) backup(ctx context.Context, o backup.Options) error {
 	saved, err := backup.Write(ctx, &a.Cluster, os.Stdout, o)
-	if err == nil {
-		noteIfEmpty(saved, o.Prefix)
-	}
-	return err
+	return backupOutcome(saved, o.Prefix, err)
 }
 
 // salvageBackup writes a backup of data directories to standard output.
@@ -83,27 +86,21 @@ func salvageBackup(ctx context.Context, dirs []string, o backup.Options) error {
 		return fmt.Errorf("%w: --from-dir is empty; pass the data directory of a stopped node", config.ErrUsage)
 	}
 	saved, err := backup.Salvage(ctx, dirs, os.Stdout, o)
-	if err == nil {
-		noteIfEmpty(saved, o.Prefix)
+	return backupOutcome(saved, o.Prefix, err)
+}
+
+// backupOutcome returns the error of the command for a backup that has returned err.
+func backupOutcome(saved backup.Result, p remote.Prefix, err error) error {
+	switch {
+	case errors.Is(err, backup.ErrIncomplete):
+		return outcome{status: statusIncomplete, text: err.Error()}
+	case request.IsDamaged(err): // its own status would mean that the file can be restored
+		return outcome{status: statusFailed, text: explain(err).Error()}
+	case err == nil && saved.Keys == 0 && p.Term() != nil:
+		printNotice("the backup is empty, because no key begins with " + term.FormatStrict(p.Term()))
 	}
 	return err
 }
 
-// noteIfEmpty prints a notice if a prefix has selected no key.
-func noteIfEmpty(saved backup.Result, p remote.Prefix) {
-	if saved.Keys == 0 && p.Term() != nil {
-		printNotice("the backup is empty, because " + explainEmpty(saved, p))
-	}
-}
-
 // printNotice prints a line that does not end the command.
 func printNotice(text string) { notef(os.Stderr, "%s", text) }
-
-// explainEmpty returns the cause of a backup of a prefix that has no keys.
-func explainEmpty(saved backup.Result, p remote.Prefix) string {
-	prefix := term.FormatStrict(p.Term())
-	if saved.OmittedDerived {
-		return fmt.Sprintf("the keys that begin with %s belong to the index of entities, which hosts rebuild: save {paxos_kv_entity} instead", prefix)
-	}
-	return fmt.Sprintf("no key begins with %s: %s", prefix, prefixAdvice)
-}

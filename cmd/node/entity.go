@@ -45,6 +45,8 @@ A delete waits for the entity's acknowledged casts. With --force, it kills a cal
 shutdown time, and drops those casts. Pending messages and timers stay, and start the entity again, unless you add
 --drop-messages.
 
+A KIND that has no host and no stored data is an error.
+
 KIND and ID are plain text. For other characters, write KIND as a quoted Erlang atom, and ID as an Erlang string or binary:
 
   paxoskv entity accounts alice
@@ -115,13 +117,23 @@ func entityCommand(s *session) *cobra.Command {
 		case parsed.dropsMessages && !isDelete:
 			return fmt.Errorf("%w: --drop-messages applies only to --delete", config.ErrUsage)
 		case action != nil:
-			return a.withClient(ctx, func() error { return action.run(a, ctx, parsed) })
+			return a.withClient(ctx, func() error { return a.runEntityAction(ctx, action, parsed) })
 		case !parsed.hasID:
 			return a.withClient(ctx, func() error { return a.printHosts(ctx, parsed) })
 		}
 		return a.run(func(ctx context.Context, _ []string) error { return a.printEntity(ctx, parsed.kind, parsed.id) })(c, args)
 	}
 	return c
+}
+
+// runEntityAction runs an action, unless its kind is unknown.
+func (a *remoteCommand) runEntityAction(ctx context.Context, action *entityAction, args entityArgs) error {
+	if args.hasKind && strings.Contains(action.arguments, "KIND") {
+		if err := a.checkKind(ctx, args.kind); err != nil {
+			return err
+		}
+	}
+	return action.run(a, ctx, args)
 }
 
 // selectEntityAction returns the action that the flags select, or nil.
@@ -202,7 +214,7 @@ var notRunning = map[remote.EntityState]string{
 	remote.EntityIdle:     "it has stopped, and starts on the next request or for its alarm; --show prints what it has saved",
 	remote.EntityWanted:   "it is moving or has failed; if that persists, check the logs of its hosts",
 	remote.EntityOrphaned: "its host is gone; \"" + progname.Name + " entity\" lists the hosts that can start it",
-	remote.EntityAbsent:   "it has no instance and no state; \"" + progname.Name + " entity\" lists the kinds that have hosts",
+	remote.EntityAbsent:   "it has no instance and no state; \"" + progname.Name + " entity KIND --list\" lists the ids",
 }
 
 func (a *remoteCommand) printEntity(ctx context.Context, kind etf.Atom, id string) error {
@@ -213,7 +225,10 @@ func (a *remoteCommand) printEntity(ctx context.Context, kind etf.Atom, id strin
 	state, host := e.State, e.Record.Owner.Pid
 	cells := []any{termCell{kind}, termCell{[]byte(id)}, state, nil, nil}
 	if state != remote.EntityRunning {
-		err = entityNotFound("the entity is not running: " + notRunning[state])
+		err = notFound("the entity is not running: " + notRunning[state])
+		if state == remote.EntityAbsent {
+			err = cmp.Or(a.checkKind(ctx, kind), err)
+		}
 		if a.print.format == "term" { // that format has only the node
 			return err
 		}

@@ -40,11 +40,14 @@ func (a *remoteCommand) printHosts(ctx context.Context, args entityArgs) error {
 		}
 	}
 	if len(hosts)+len(singletons) == 0 {
-		return entityNotFound("no host is running: check the name of the kind, and that a node with its actor is connected")
+		if args.hasKind {
+			err = a.checkKind(ctx, args.kind)
+		}
+		return cmp.Or[error](err, notFound("no host is running: check that a node with the actor of the kind is connected"))
 	}
 	err = a.printHostRows(hosts, singletons)
 	if err == nil && len(hosts) == 0 {
-		return entityNotFound("no host is running, apart from singletons; add --singletons to list only those")
+		return notFound("no host is running, apart from singletons; add --singletons to list only those")
 	}
 	return err
 }
@@ -54,7 +57,7 @@ func (a *remoteCommand) listSingletons(ctx context.Context, args entityArgs) err
 	if err != nil {
 		return err
 	} else if len(singletons) == 0 {
-		return entityNotFound("no singleton is running: check its name, and the logs of the nodes that supervise it")
+		return notFound("no singleton is running: check its name, and the logs of the nodes that supervise it")
 	}
 	return a.printHostRows(nil, singletons)
 }

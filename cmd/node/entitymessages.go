@@ -105,7 +105,7 @@ func (a *remoteCommand) dropMessage(ctx context.Context, args entityArgs) error 
 	err := a.DropMessage(ctx, t)
 	switch reason := request.ReasonOf(err); {
 	case reason == "not_found":
-		return entityNotFound("no such message: it was handled, canceled or dropped; \"" + progname.Name + " entity KIND --messages\" lists the pending ones")
+		return notFound("no such message: it was handled, canceled or dropped; \"" + progname.Name + " entity KIND --messages\" lists the pending ones")
 	case reason == "indeterminate":
 		return indeterminate("the outcome is unknown: the message may have been dropped or handled, or may still be; check it with --messages")
 	case err != nil:

@@ -36,11 +36,7 @@ func timeCell(unixMilli int64) string {
 	return time.UnixMilli(unixMilli).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-func entityNotFound(text string) outcome {
-	return outcome{status: statusNotFound, reason: "not_found", text: text}
-}
-
-var errNoEntity = entityNotFound("no such entity: it has no instance and no state; \"" + progname.Name + " entity KIND --list\" lists the ids")
+var errNoEntity = notFound("no such entity: it has no instance and no state; \"" + progname.Name + " entity KIND --list\" lists the ids")
 
 // showEntity prints what an entity has saved, whether it is running or not.
 func (a *remoteCommand) showEntity(ctx context.Context, args entityArgs) error {
@@ -52,7 +48,7 @@ func (a *remoteCommand) showEntity(ctx context.Context, args entityArgs) error {
 	case e.State == remote.EntityAbsent:
 		return errNoEntity
 	case e.Record.State == nil:
-		return entityNotFound("the entity has saved no state; omit --show to print where it runs")
+		return notFound("the entity has saved no state; omit --show to print where it runs")
 	}
 	value, err := term.Decode(e.Record.State)
 	if err != nil {
@@ -107,7 +103,7 @@ func (a *remoteCommand) reindexKind(ctx context.Context, args entityArgs) error 
 	if err != nil {
 		return err
 	} else if !exists {
-		return entityNotFound("nothing to index: the kind has no entities; check its name")
+		return notFound("nothing to index: the kind has no entities")
 	}
 	if err := a.MarkIndexStale(ctx, kind); err != nil {
 		return err

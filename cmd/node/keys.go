@@ -58,14 +58,21 @@ func keysCommand(s *session) *cobra.Command {
 }
 
 // printKeys prints the keys with a prefix.
-func (a *remoteCommand) printKeys(ctx context.Context, prefix remote.Prefix) error {
+func (a *remoteCommand) printKeys(ctx context.Context, prefix remote.Prefix) (err error) {
+	isEmpty := true
 	printRow := func(e request.Entry) error {
+		isEmpty = false
 		return a.print.row(e.Key, termCell{e.Key}, termCell{e.Value}, revCell(e.Rev), tiesOf(e), sinceCell(e))
 	}
 	if a.print.format == "term" {
-		return a.printListing(ctx, prefix, false, printRow)
+		err = a.printListing(ctx, prefix, false, printRow)
+	} else {
+		err = a.printListing(ctx, prefix, true, printRow, request.OptSince)
 	}
-	return a.printListing(ctx, prefix, true, printRow, request.OptSince)
+	if err == nil && isEmpty {
+		return a.checkNotation(ctx, prefix.Term(), otherNotations(prefix.Term()))
+	}
+	return err
 }
 
 // printListing calls printRow for the keys with a prefix: sorted if there are at most

@@ -58,6 +58,10 @@ func (a *remoteCommand) deletePrefix(ctx context.Context, prefix []byte) error {
 		return explainSet(err)
 	case count.Kept > 0:
 		notef(s.errs, "kept %d keys that are permanent, or have a holder or a deadline", count.Kept)
+	case count.Deleted == 0:
+		if err := a.checkNotation(ctx, prefix, otherNotationsOfText(prefix)); err != nil {
+			return err
+		}
 	}
 	return s.printResult(s.out, count.Deleted, fmt.Sprint(count.Deleted))
 }

@@ -134,6 +134,9 @@ func kvListCommand(s *session) *cobra.Command {
 		}
 		return a.withClient(c.Context(), func() error {
 			err := a.List(c.Context(), withValues || withTies, printPage, options...)
+			if err == nil && count == 0 {
+				err = a.checkNotation(c.Context(), flag.prefix, otherNotationsOfText(flag.prefix))
+			}
 			if err == nil && onlyCount {
 				err = s.printResult(s.out, count, strconv.Itoa(count))
 			}
@@ -185,11 +188,12 @@ func kvWatchCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		handle := a.checkingNotation(c.Context(), flag.prefix, otherNotationsOfText(flag.prefix), printEvent)
 		return a.repeatWatch(c, func(ctx context.Context) error {
 			if key != nil {
 				return a.Watch(ctx, etf.List{key}, printEvent)
 			}
-			return a.WatchPrefix(ctx, flag.term(), printEvent)
+			return a.WatchPrefix(ctx, flag.term(), handle)
 		})
 	}
 	flag.addTo(c)

@@ -22,6 +22,7 @@ const (
 	statusNotNew        = 7
 	statusFull          = 8
 	statusDamaged       = 9
+	statusIncomplete    = 9
 )
 
 // outcome is an error that carries the exit status of the command and the reason atom for scripts.
@@ -71,6 +72,11 @@ func indeterminate(text string) outcome {
 	return outcome{status: statusIndeterminate, reason: "indeterminate", text: text}
 }
 
+// notFound returns the outcome for something that the cluster does not have.
+func notFound(text string) outcome {
+	return outcome{status: statusNotFound, reason: "not_found", text: text}
+}
+
 // exit returns an error that sets the exit status and prints no message.
 func exit(status int) error { return outcome{status: status} }
 
@@ -83,7 +89,7 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"indeterminate":  {status: statusIndeterminate, text: "the outcome is unknown: the value may have been chosen, or may still be" + repeatAdvice},
 	"changed":        {status: statusChanged, text: "changed: the key has another entry, so the command had no effect"},
 	"invalid_value":  {status: statusFailed, text: "the key cannot be tied: the process, node or key no longer exists, or the deadline has passed"},
-	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: check --bucket, or start the bucket with \"" + progname.Name + " bucket\""},
+	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: " + bucketAdvice},
 	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent or mutable value, so it is never free; use another key"},
 	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/reference/limits.md"},
 	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +

@@ -75,7 +75,7 @@ func (a *remoteCommand) withClient(ctx context.Context, do func() error) error {
 		if err := a.startClient(ctx); err != nil {
 			return err
 		}
-		err := do()
+		err := a.explainUnknownBucket(ctx, do())
 		taken := errors.Is(err, dist.ErrNameTaken) && !a.session.embedded
 		if taken || !a.session.shell {
 			a.session.disconnect()

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,9 +30,10 @@ The command is safe to repeat.
 
 The hosts of entities then rebuild their index, so that restored alarms fire and remembered entities start.
 
-Messages and receipts of entities are put only into a cluster that entities have not used, so restore before any host
-starts. Otherwise they are not restored, and the exit status is 6. --force-messages puts them anyway, which
-repeats the messages that the cluster has handled. With --overwrite or --prefix, messages may be lost or repeated too.
+If entities use messages or keyed calls, restore one whole backup into a new cluster before any host starts. The command
+puts nothing, and exits with 6, if messages might be lost or repeated: entities have used the cluster, --overwrite resets
+their states, a prefix selects only some of their keys, or the file has several backups of them. It stops with 6 if a
+host starts meanwhile. --force-messages restores anyway.
 
 With --overwrite, a mutable key gets the value in the backup, by compare-and-swap. That undoes a bad change.
 Permanent keys, locks, leases and keys that are not in the backup stay as they are. A bucket that no node runs is started.
@@ -72,7 +74,7 @@ func restoreCommand(s *session) *cobra.Command {
 		return a.withClient(c.Context(), func() error { return a.restore(c.Context(), file, o) })
 	}
 	c.Flags().BoolVar(&o.Overwrite, "overwrite", false, "replace the values of mutable keys")
-	c.Flags().BoolVar(&o.ForceMessages, "force-messages", false, "put messages and receipts of entities even into a used cluster")
+	c.Flags().BoolVar(&o.ForceMessages, "force-messages", false, "restore entities even if their messages or keyed calls may be lost or repeated")
 	flag.addTo(c)
 	a.addBucketFlag(c)
 	c.Flags().Lookup("bucket").Usage = "restore only `BUCKET`, or restore into it (default the bucket of each key)"
@@ -86,13 +88,18 @@ func selectPrefix(file *archive.Archive, prefix remote.Prefix) error {
 	if prefix.Term() == nil {
 		return nil
 	}
-	if err := file.Select(prefix.SelectsCanonical); err != nil {
-		return err
+	for i, notation := range append([]any{prefix.Term()}, otherNotations(prefix.Term())...) {
+		switch isUsed, err := file.HasKeyWith(notation); {
+		case err != nil:
+			return err
+		case isUsed && i == 0:
+			return file.Select(prefix.SelectsCanonical)
+		case isUsed:
+			return fmt.Errorf("nothing was put: no key in the backup begins with %s, but some begin with %s; pass that term as --prefix",
+				term.FormatStrict(prefix.Term()), term.FormatStrict(notation))
+		}
 	}
-	if len(file.Parts) == 0 {
-		return fmt.Errorf("no key in the backup begins with %s, so nothing was put: %s", term.FormatStrict(prefix.Term()), prefixAdvice)
-	}
-	return nil
+	return fmt.Errorf("nothing was put: no key in the backup begins with %s; check --prefix and --bucket", term.FormatStrict(prefix.Term()))
 }
 
 // rejectFileArg returns an argument check that rejects a file name, and shows the redirection to
@@ -145,7 +152,9 @@ func assignBuckets(parts []*archive.Part, chosen *string, notices io.Writer) ([]
 func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, o restore.Options) error {
 	o.Notify, o.Warn = printNotice, func(err error) { printNotice(explain(err).Error()) }
 	r, err := restore.Run(ctx, &a.Cluster, file, o)
-	if err != nil {
+	if errors.Is(err, restore.ErrMessagesAtRisk) {
+		return outcome{status: statusTaken, text: err.Error()}
+	} else if err != nil {
 		return err
 	}
 	printRestoreSummary(os.Stdout, os.Stderr, r, o.Overwrite)
@@ -153,7 +162,7 @@ func (a *remoteCommand) restore(ctx context.Context, file *archive.Archive, o re
 		return fmt.Errorf("the keys of the buckets %q are stored, but cannot be read until a node runs them: "+
 			"start the nodes with these buckets, and repeat the restore", r.Unreadable)
 	}
-	if r.Taken > 0 || r.Withheld() > 0 {
+	if r.Taken > 0 {
 		return exit(statusTaken)
 	}
 	return nil

@@ -17,10 +17,6 @@ func printRestoreSummary(out, notices io.Writer, r restore.Result, overwrite boo
 	if r.Derived > 0 {
 		fmt.Fprintf(out, "index keys that need no restore because the hosts of entities rebuild them: %d\n", r.Derived)
 	}
-	if r.Withheld() > 0 { // package restore has reported the cause and the next step
-		fmt.Fprintf(out, "not restored because entities have already used this cluster: messages: %d, receipts: %d\n",
-			r.WithheldMessages, r.WithheldReceipts)
-	}
 	if r.Taken > 0 {
 		notef(notices, "%s", conflictAdvice(overwrite))
 	}

@@ -17,9 +17,9 @@ func summaryOf(r restore.Result, overwrite bool) (out, notices string) {
 }
 
 func TestRestoreSummaryKeepsPositionsOfCounts(t *testing.T) {
-	out, _ := summaryOf(restore.Result{Restored: 1, Taken: 2, Skipped: 3, Overwritten: 4, Derived: 5, WithheldMessages: 6, WithheldReceipts: 7}, true)
+	out, _ := summaryOf(restore.Result{Restored: 1, Taken: 2, Skipped: 3, Overwritten: 4, Derived: 5}, true)
 	require.True(t, strings.HasPrefix(out, "restored: 1, "), out)
-	require.Equal(t, ":1,:2,:3\n:4\n:5\n::6,:7\n", regexp.MustCompile(`[a-z ]`).ReplaceAllString(out, ""))
+	require.Equal(t, ":1,:2,:3\n:4\n:5\n", regexp.MustCompile(`[a-z ]`).ReplaceAllString(out, ""))
 }
 
 func TestRestoreSummaryAdvisesOnlyForCountsAboveZero(t *testing.T) {

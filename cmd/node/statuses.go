@@ -12,6 +12,7 @@ const (
 	fullHelp      = "\n  8  full: the cluster has no room for the write"
 	damagedHelp   = "\n  9  damaged: no reachable node has an intact copy of a value; the message names the key"
 	noValueHelp   = "\n  3  not found: the key has no value"
+	notationHelp  = "\n  3  not found: no key has the prefix, but keys have it in another notation"
 	noTieHelp     = noValueHelp + ", or no such tie" + noQuorumHelp
 	changeHelp    = noValueHelp + unchangedHelp + `
   5  indeterminate: the change may have taken effect, or may still
@@ -29,16 +30,16 @@ var statusesHelp = map[string]string{
 	"kv set": unchangedHelp + `
   5  indeterminate: the value may have been stored, or may still be
   6  taken: the key has a holder or a deadline; with --permanent, it has another value or is not permanent` + fullHelp + damagedHelp + refusedHelp,
-	"kv delete": "\n  3  not found: KEY has no value; a prefix without keys is a success" + unchangedHelp +
+	"kv delete": "\n  3  not found: KEY has no value, or keys have the prefix only in another notation" + unchangedHelp +
 		"\n  5  indeterminate: the key, or some keys with the prefix, may have been erased, or may still be" + damagedHelp + refusedHelp,
 	"kv commit": commitStatusesHelp,
-	"kv list":   noQuorumHelp + damagedHelp,
-	"kv watch":  damagedHelp,
+	"kv list":   notationHelp + noQuorumHelp + damagedHelp,
+	"kv watch":  notationHelp + damagedHelp,
 
 	"get":  noValueHelp + noQuorumHelp + damagedHelp,
 	"pid":  noTieHelp + damagedHelp,
 	"node": noTieHelp + damagedHelp,
-	"entity": "\n  3  not found: the entity is not running, or there is no host or singleton; with --show, --delete, --reindex or --drop, nothing is stored" +
+	"entity": "\n  3  not found: the kind is unknown, the entity is not running, or there is no host or singleton;\n     with --show, --delete, --reindex or --drop, nothing is stored" +
 		noQuorumHelp + "\n  5  indeterminate: --delete, --reindex or --drop may have taken effect, or may still" + damagedHelp,
 	"put": unchangedHelp + `
   5  indeterminate: the value may have been chosen, or may still be
@@ -56,14 +57,15 @@ var statusesHelp = map[string]string{
 	"bucket":     noReplyHelp,
 	"connect":    noReplyHelp,
 	"disconnect": noReplyHelp,
-	"keys":       noQuorumHelp + damagedHelp,
-	"watch":      damagedHelp,
+	"keys":       notationHelp + noQuorumHelp + damagedHelp,
+	"watch":      notationHelp + damagedHelp,
 	"status":     noQuorumHelp,
-	"backup": noQuorumHelp + ": the backup is incomplete" +
-		"\n  9  damaged: the backup lacks the printed keys, whose values are lost; it has all others, and can be restored",
+	"backup": noQuorumHelp + ": the backup has failed" +
+		"\n  9  incomplete: the file is kept and can be restored, but may lack keys or writes; the cause is printed",
 	"restore": noQuorumHelp + `: repeat the restore
   5  indeterminate: a key may have been restored; repeat the restore
-  6  taken: some keys keep other or damaged values, or other ties, and are printed; or messages of entities were skipped
+  6  taken: some keys keep other or damaged values, or other ties, and are printed; or messages of entities might be
+     lost or repeated
   8  full: no keys were restored, or only some; add capacity, and repeat the restore`,
 	"lock": noQuorumHelp + `, with --try
   6  the key was not acquired with --try, or within --wait` + fullHelp + damagedHelp + `

@@ -21,12 +21,12 @@ func TestHelpListsTheExitStatusesOfEachCommand(t *testing.T) {
 	want := map[string]string{
 		"": "", "local": "", "doctor": "", // they give their statuses in a sentence
 		"kv": "", "kv get": "1 2 3 4 9", "kv set": "1 2 4 5 6 8 9", "kv delete": "1 2 3 4 5 9",
-		"kv commit": "1 2 3 4 5 6 8 9", "kv list": "1 2 4 9", "kv watch": "1 2 9",
-		"put": "1 2 4 5 6 7 8 9", "get": "1 2 3 4 9", "pid": "1 2 3 4 9", "node": "1 2 3 4 9", "keys": "1 2 4 9",
+		"kv commit": "1 2 3 4 5 6 8 9", "kv list": "1 2 3 4 9", "kv watch": "1 2 3 9",
+		"put": "1 2 4 5 6 7 8 9", "get": "1 2 3 4 9", "pid": "1 2 3 4 9", "node": "1 2 3 4 9", "keys": "1 2 3 4 9",
 		"swap": "1 2 3 4 5 6 8 9", "delete": "1 2 3 4 5 6 9", "renew": "1 2 3 4 5 9", "commit": "1 2 3 4 5 6 8 9",
 		"empty": "1 2 4 5", "resize": "1 2 4 5", "entity": "1 2 3 4 5 9", "status": "1 2 4",
 		"backup": "1 2 4 9", "restore": "1 2 4 5 6 8", "lock": "1 2 4 6 8 9 126 127 128+N",
-		"info": "1 2", "scrub": "1 2", "usage": "1 2", "watch": "1 2 9", "members": "1 2", "cluster": "1 2", "rename": "1 2", "token": "1 2",
+		"info": "1 2", "scrub": "1 2", "usage": "1 2", "watch": "1 2 3 9", "members": "1 2", "cluster": "1 2", "rename": "1 2", "token": "1 2",
 		"spawn": "1 2 5", "kill": "1 2 5", "bucket": "1 2 5", "connect": "1 2 5", "disconnect": "1 2 5",
 	}
 	got := make(map[string]string)

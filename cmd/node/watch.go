@@ -48,7 +48,8 @@ func watchCommand(s *session) *cobra.Command {
 		if prefix.Term() != nil && len(about) > 0 {
 			return fmt.Errorf("%w: give either KEY or --prefix", config.ErrUsage)
 		}
-		return a.repeatWatch(c, func(ctx context.Context) error { return a.printEvents(ctx, about, prefix) })
+		handle := a.checkingNotation(c.Context(), prefix.Term(), otherNotations(prefix.Term()), a.printEvent)
+		return a.repeatWatch(c, func(ctx context.Context) error { return a.watchOnce(ctx, about, prefix, handle) })
 	}
 	return c
 }
@@ -82,16 +83,19 @@ func (a *remoteCommand) repeatWatch(c *cobra.Command, watch func(context.Context
 	})
 }
 
-// printEvents prints the events of one watch, on one node.
-func (a *remoteCommand) printEvents(ctx context.Context, about etf.List, prefix remote.Prefix) error {
+// An eventHandler processes an event of a watch. An error ends the watch.
+type eventHandler func(request.Notification) error
+
+// watchOnce passes the events of one watch, on one node, to handle.
+func (a *remoteCommand) watchOnce(ctx context.Context, about etf.List, prefix remote.Prefix, handle eventHandler) error {
 	if prefix.Term() == nil {
-		return a.Watch(ctx, about, a.printEvent)
+		return a.Watch(ctx, about, handle)
 	}
 	return a.WatchPrefix(ctx, prefix.Term(), func(n request.Notification) error {
 		if n.Key != nil && !prefix.Selects(n.Key) {
 			return nil
 		}
-		return a.printEvent(n)
+		return handle(n)
 	})
 }
 

@@ -34,7 +34,7 @@ func (w *world) loadAlarms() {
 		Command: func(input string, args ...string) (string, error) {
 			c.input = input
 			out, errs, status := c.run(commands, 2*callTimeout, args...)
-			if status != 0 {
+			if status != 0 && !alarms.IsSplitBackup(out) {
 				return "", fmt.Errorf("exit status %d of %v: %s", status, args, errs)
 			}
 			return out, nil

@@ -69,7 +69,7 @@ func TestEntityCommandListsFailingWorkOfAllKinds(t *testing.T) {
 		for line, want := range map[string]int{"updates": 2, "orders": 2, "orders ann": 1, "updates counted": 1, "updates postponed": 0} {
 			require.Equal(t, want, strings.Count(run(0, append(strings.Fields(line), "--failing", "-o", "term")...), "#{"), line)
 		}
-		cluster.Script(t, shell, "entity unknown --failing", "{ok,[]}")
+		cluster.Script(t, shell, "entity updates postponed --failing", "{ok,[]}")
 	})
 	t.Run("usage", func(t *testing.T) {
 		for _, line := range []string{"--retry", "orders --retry --failing", "orders ann --drop-messages", "a b --singletons"} {

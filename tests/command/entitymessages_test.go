@@ -73,7 +73,6 @@ func TestEntityCommandListsAndDropsMessagesWithoutHosts(t *testing.T) {
 		require.NotContains(t, table, "\x1b")
 		require.Equal(t, inOrder.String(), run(0, "many", "--messages", "-o", "term"))
 		require.Equal(t, 3, strings.Count(run(0, "many", "7", "--messages", "-o", "term"), "\n"))
-		require.Empty(t, run(0, "unknown", "--messages"))
 		require.Empty(t, run(0, "orders", "", "--messages"), "the empty id is an id")
 	})
 	t.Run("json", func(t *testing.T) {

@@ -53,7 +53,6 @@ func TestEntityCommandWithoutHosts(t *testing.T) {
 		require.Regexp(t, `<<"postponed">> +0 +1970-01-01T00:00:09.000Z +0 +-\n`, table)
 		require.NotContains(t, table, "\x1b")
 		require.Equal(t, many, strings.Count(run(0, "listed", "--list", "-o", "json"), "\n"))
-		require.Empty(t, run(0, "unknown", "--list"))
 	})
 	t.Run("show", func(t *testing.T) {
 		require.JSONEq(t, `{"kind":"list","kind_json":"list","id":"<<\"failing\">>","id_json":"failing","state":"idle","version":2,
@@ -81,7 +80,7 @@ func TestEntityCommandWithoutHosts(t *testing.T) {
 	})
 	t.Run("shell", func(t *testing.T) {
 		cluster.Script(t, shell, "entity listed 1 --delete", "ok", "entity listed 2", "{error,not_found}",
-			"entity listed 2 --show", "{ok,1}", "entity unknown --list", "{ok,[]}", "entity listed --reindex", "ok")
+			"entity listed 2 --show", "{ok,1}", "entity unknown --list", "{error,not_found}", "entity listed --reindex", "ok")
 	})
 }
 

@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -46,16 +45,15 @@ func (u *messageRestore) run(status int, args ...string) string {
 	return cluster.OnFirst(u.t, u.c, status, u.file, args...)
 }
 
-// requireSkipped checks that a restore skips the message and the receipt, and names a reason.
-func (u *messageRestore) requireSkipped(reason string, flags ...string) string {
+// requireRefused checks that a restore puts no key, and names a reason.
+func (u *messageRestore) requireRefused(reason string, flags ...string) {
 	u.t.Helper()
+	before := u.run(0, "keys", "-o", "json")
 	out := u.run(6, append([]string{"restore"}, flags...)...)
-	for _, text := range []string{"temporary keys: 1\n", "messages: 1, receipts: 1\n", reason, "--force-messages"} {
+	for _, text := range []string{"nothing was put", reason, "new cluster", "--force-messages"} {
 		require.Contains(u.t, out, text)
 	}
-	u.run(3, "get", messageKey(u.message))
-	u.run(3, "get", receiptKey("live"))
-	return out
+	require.Equal(u.t, before, u.run(0, "keys", "-o", "json"))
 }
 
 const voidsGuarantee = "may be lost or repeated"
@@ -73,23 +71,22 @@ func TestRestorePutsMessagesOnlyIntoUnusedCluster(t *testing.T) {
 		require.Contains(t, saved, `{"keys":3}`, "it omits the mark of the restore")
 
 		u.run(0, "entity", u.message.String(), "--drop")
-		out := u.run(6, "restore")
-		require.Contains(t, out, "messages: 1, receipts: 0\n")
-		require.Contains(t, out, "an earlier restore")
-		require.Contains(t, u.run(0, "restore", "--force-messages"), "may be repeated")
+		u.requireRefused("(an earlier restore has put messages into it), so it may have handled those that it lacks (messages: 1, receipts: 0)")
+		require.Contains(t, u.run(0, "restore", "--force-messages"), voidsGuarantee)
 		u.run(0, "get", messageKey(u.message))
 	})
 	t.Run("interrupted", func(t *testing.T) {
 		u := startMessageRestore(t)
-		require.Contains(t, u.run(0, "restore", "--prefix", "{paxos_kv_entity}"), voidsGuarantee)
+		u.requireRefused("--prefix selects only some", "--prefix", "{paxos_kv_entity}")
+		require.Contains(t, u.run(0, "restore", "--prefix", "{paxos_kv_entity}", "--force-messages"), voidsGuarantee)
 		require.Contains(t, u.run(0, "restore"), "will run again")
 		u.run(0, "get", messageKey(u.message))
 	})
 	t.Run("another state", func(t *testing.T) {
 		u := startMessageRestore(t)
 		u.run(0, "put", recordKey("orders", "ann"), "{idle,2}", "--mutable")
-		require.NotContains(t, u.requireSkipped(recordKey("orders", "ann")+" differs"), voidsGuarantee)
-		require.Contains(t, u.requireSkipped("differs", "--overwrite"), voidsGuarantee)
+		u.requireRefused(recordKey("orders", "ann") + " differs")
+		u.requireRefused("differs", "--overwrite")
 	})
 	for reason, key := range map[string]string{
 		"differs":                       recordKey("other", "bob"),
@@ -100,7 +97,7 @@ func TestRestorePutsMessagesOnlyIntoUnusedCluster(t *testing.T) {
 		t.Run(reason, func(t *testing.T) {
 			u := startMessageRestore(t)
 			u.run(0, "put", key, "serving", "--mutable")
-			u.requireSkipped(reason)
+			u.requireRefused(reason)
 		})
 	}
 	t.Run("a stored message keeps its failures", func(t *testing.T) {
@@ -115,34 +112,31 @@ func hostKeyOf(kind etf.Atom) string {
 	return term.FormatStrict(entitykey.HostKey(kind, etf.Pid{Node: "host@127.0.0.1", ID: 1, Creation: 1}))
 }
 
-func TestPartOfTheEntitiesCausesWarningOnlyIfTheyUseMessages(t *testing.T) {
+func TestPartOfTheEntitiesFailsOnlyIfTheyUseMessages(t *testing.T) {
 	parts.Long(t)
 	u := startMessageRestore(t)
-	const backupWarning = "may lose or repeat"
 	records := cluster.BackupOf(mutableLine(recordKey("orders", "ann"), "{idle,#{b => 1,a => 2}}"))
-	overwrite := func() string { return cluster.OnFirst(t, u.c, 0, records, "restore", "--overwrite") }
-	require.NotContains(t, overwrite(), voidsGuarantee)
-	require.NotContains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity}"), backupWarning)
+	overwrite := func(status int) string { return cluster.OnFirst(t, u.c, status, records, "restore", "--overwrite") }
+	require.NotContains(t, overwrite(0), voidsGuarantee)
+	u.run(0, "backup", "--prefix", "{paxos_kv_entity}")
 
 	require.NotContains(t, u.run(0, "restore", "--prefix", "{}"), voidsGuarantee)
-	require.Contains(t, overwrite(), voidsGuarantee)
-	require.Contains(t, cluster.OnFirst(t, u.c, 0, u.file+records, "restore"), "several backups")
-	require.Contains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity}"), backupWarning)
-	require.Contains(t, u.run(0, "backup", "--prefix", "{paxos_kv_entity_mail,orders}"), backupWarning)
-	require.NotContains(t, u.run(0, "backup", "--prefix", "{}"), backupWarning)
-	require.NotContains(t, u.run(0, "backup", "--prefix", "{other}"), backupWarning)
+	require.Regexp(t, "nothing was put.*--overwrite resets", overwrite(6))
+	require.Regexp(t, "nothing was put.*several backups", cluster.OnFirst(t, u.c, 6, u.file+records, "restore"))
+	cluster.OnFirst(t, u.c, 0, u.file+cluster.BackupOf(mutableLine("other", "1")), "restore")
+	for prefix, status := range map[string]int{"{paxos_kv_entity}": 9, "{paxos_kv_entity_mail,orders}": 9, "{}": 0, "{other}": 0} {
+		u.run(status, "backup", "--prefix", prefix)
+	}
 }
 
 // The file has no message, and neither has the cluster into which it is restored.
-func TestRestoreWarnsOfBackupWithPartOfTheEntities(t *testing.T) {
+func TestRestoreRefusesBackupWithPartOfTheEntities(t *testing.T) {
 	parts.Long(t)
 	u := startMessageRestore(t)
 	u.run(0, "restore")
-	for prefix, warns := range map[string]bool{"{paxos_kv_entity}": true, "{}": false} {
-		file, errs, status := cluster.Command{Cookie: u.c.Cookie()}.Run(t, "backup", "--prefix", prefix, "--at", u.c.At(1), "--timeout", "30s")
-		require.Zero(t, status, errs)
-		unused, _ := startSingle(t)
-		out := cluster.OnFirst(t, unused, 0, file, "restore")
-		require.Equal(t, warns, strings.Contains(out, voidsGuarantee), out)
-	}
+	file, errs, status := cluster.Command{Cookie: u.c.Cookie()}.Run(t, "backup", "--prefix", "{paxos_kv_entity}", "--at", u.c.At(1), "--timeout", "30s")
+	require.Equal(t, 9, status, errs)
+	unused, _ := startSingle(t)
+	require.Contains(t, cluster.OnFirst(t, unused, 6, file, "restore"), voidsGuarantee)
+	require.Contains(t, cluster.OnFirst(t, unused, 0, file, "restore", "--force-messages"), restoreSummary(1, 0, 0))
 }

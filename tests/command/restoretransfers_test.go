@@ -107,6 +107,6 @@ func TestRestoredMessagesAndKeyedCallsTakeEffectOnce(t *testing.T) {
 	require.Equal(t, -20, restored.payBob(pending))
 	restored.requireBalances(-20, 20)
 
-	require.Contains(t, cluster.OnFirst(t, restored.c, 6, file, "restore"), "messages: 2, receipts: 0\n")
+	require.Contains(t, cluster.OnFirst(t, restored.c, 6, file, "restore"), "(messages: 2, receipts: 0)")
 	restored.requireBalances(-20, 20)
 }

@@ -71,9 +71,12 @@ func TestBackupFromDirectoriesAfterLossOfMajority(t *testing.T) {
 		require.Contains(t, notices, "no acknowledged write is missing")
 	}
 	_, notices = backupOfDirs(t, c, 1, []int{1}, "--bucket", "mistyped")
-	require.Contains(t, notices, "mistyped")
-	file, notices = backupOfDirs(t, c, 0, []int{1})
+	require.Regexp(t, `no bucket "mistyped", only .*"jobs"`, notices)
+	_, notices = backupOfDirs(t, c, 9, []int{1, 2}, "--prefix", `{"app"}`)
+	require.Contains(t, notices, "but some begin with {app}")
+	file, notices = backupOfDirs(t, c, 9, []int{1})
 	require.Contains(t, notices, "acknowledged writes may be missing")
+	require.Regexp(t, "the backup is incomplete: .*can be restored.*new cluster", notices)
 
 	other := cluster.New(t, cluster.Setup{Size: 1})
 	other.StartShell(1, "--size", "1").Expect("cluster", cluster.ClusterLine(1, 1))

@@ -56,6 +56,9 @@ func (w *world) backUpOrRestore(input string, args ...string) (out string, err e
 	const taken = 6
 	w.attempt(commandClient, args[0]+" of timers", func() error {
 		out, err = w.commandWithInput(input, args...)
+		if alarms.IsSplitBackup(out) {
+			err = nil
+		}
 		var failure statusError
 		if errors.As(err, &failure) && failure.status == taken {
 			return nil

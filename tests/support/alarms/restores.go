@@ -2,6 +2,7 @@ package alarms
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,12 @@ const (
 	// minCommandBackoff and maxCommandBackoff bound the delay after a failed backup or restore.
 	minCommandBackoff, maxCommandBackoff = 500 * time.Millisecond, 4 * time.Second
 )
+
+// IsSplitBackup reports whether a command has written a backup of one kind, and failed only because
+// other kinds have messages or receipts.
+func IsSplitBackup(output string) bool {
+	return strings.HasSuffix(output, `"splits_entities":true}`+"\n")
+}
 
 // restoreRepeatedly sets the alarms of RestoredTimers and takes a backup. It then cancels, erases
 // or postpones each alarm, restores the backup, and waits until the original alarms have fired.
@@ -32,7 +39,7 @@ func (r *Run) restoreRepeatedly() {
 			sleep.For(r.ctx, 3*idleTime)
 		}
 		r.noteAll(ids, restoring)
-		r.command(backup, "restore", "--overwrite")
+		r.command(backup, "restore", "--overwrite", "--force-messages") // only other kinds have messages
 		r.noteAll(ids, restored)
 		r.awaitFirings(ids...)
 		r.throttle()

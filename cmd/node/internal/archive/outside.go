@@ -35,6 +35,22 @@ func (a *Archive) Select(selects func(key string) bool) error {
 	return nil
 }
 
+// HasKeyWith reports whether a key to restore begins with a term.
+func (a *Archive) HasKeyWith(start any) (isFound bool, _ error) {
+	begins, err := term.Prefix(start)
+	for i := 0; i < len(a.Parts) && err == nil && !isFound; i++ {
+		err = a.Parts[i].Each(func(r *Record) error {
+			if isFound {
+				return nil
+			}
+			key, err := a.Key(r)
+			isFound = err == nil && begins(string(key))
+			return err
+		})
+	}
+	return isFound, err
+}
+
 // withDependencies returns the records in memory, and the outside ones that they depend on.
 func (p *Part) withDependencies() []*Record {
 	all, added := slices.Clone(p.records), make(map[*Record]bool)

@@ -74,8 +74,11 @@ func (c *RoleCounts) Add(p *Part) error {
 	})
 }
 
+// EntityKeys returns the number of keys that have one of the EntityRoles.
+func (c RoleCounts) EntityKeys() int { return c[EntityRecord] + c[Message] + c[Receipt] }
+
 // HasEntityKeys reports whether a key has one of the EntityRoles.
-func (c RoleCounts) HasEntityKeys() bool { return c[EntityRecord] > 0 || c.HasMessagesOrReceipts() }
+func (c RoleCounts) HasEntityKeys() bool { return c.EntityKeys() > 0 }
 
 // HasMessagesOrReceipts reports whether a key is a message or a receipt.
 func (c RoleCounts) HasMessagesOrReceipts() bool { return c[Message]+c[Receipt] > 0 }

@@ -23,16 +23,17 @@ type Options struct {
 	Bucket *string
 	// Prefix selects the keys.
 	Prefix remote.Prefix
+	// OtherNotations are prefixes that the user may have meant. The backup fails if Prefix selects
+	// no key, and one of them does.
+	OtherNotations []any
 	// Notify receives each notice for the user. It is required.
 	Notify func(text string)
 }
 
-// Result describes a complete backup.
+// Result describes a backup whose last line was written.
 type Result struct {
 	// Keys is the number of saved keys.
 	Keys int
-	// OmittedDerived is set if a key of an index of entities was left out.
-	OmittedDerived bool
 }
 
 // A source reads the current bucket of a backupWriter.
@@ -41,8 +42,8 @@ type source interface {
 	saveKeys(context.Context) (*references, error)
 	// get reads a key, or fails with the reason not_found.
 	get(ctx context.Context, key any) (request.Entry, error)
-	// hasMessagesOrReceipts reports whether the bucket has any, even outside the prefix.
-	hasMessagesOrReceipts(context.Context) (bool, error)
+	// hasKeyWith reports whether a key begins with one of the terms, even outside the prefix.
+	hasKeyWith(ctx context.Context, starts ...any) (bool, error)
 }
 
 // backupWriter writes the lines of a backup and counts its keys.
@@ -55,22 +56,28 @@ type backupWriter struct {
 	// prefix selects the keys. targets describes the others that they are tied to.
 	prefix  remote.Prefix
 	targets []archive.Line
-	// splitsEntities is set by warnIfPartial.
+	// splitsEntities is set by noteSplitEntities.
 	splitsEntities bool
+	// omittedDerived is set if a key of an index of entities was left out.
+	omittedDerived bool
+	// notations are Options.OtherNotations, and usedNotation is the first that has keys, or nil.
+	notations    []any
+	usedNotation any
 }
 
 func newBackupWriter(to *backupOutput, o Options) *backupWriter {
-	return &backupWriter{out: bufio.NewWriter(to), notify: o.Notify, prefix: o.Prefix}
+	return &backupWriter{out: bufio.NewWriter(to), notify: o.Notify, prefix: o.Prefix, notations: o.OtherNotations}
 }
 
-// saveBuckets writes the last line, with the count, only if the backup is complete.
+// saveBuckets writes the last line, with the count, only if it has read all buckets.
 func (b *backupWriter) saveBuckets(ctx context.Context, from source, all map[string]remote.Bucket, only *string) error {
 	names := slices.Sorted(maps.Keys(all))
 	if only != nil {
-		names = []string{remote.ResolveBucket(*only, all)}
-		if _, exists := all[names[0]]; !exists {
-			return remote.StepFailed(fmt.Sprintf("cannot back up %q", *only), request.Failed("unknown_bucket"))
+		name := remote.ResolveBucket(*only, all)
+		if _, exists := all[name]; !exists {
+			return fmt.Errorf("no backup was written: there is no bucket %q, only %q; check --bucket", *only, names)
 		}
+		names = []string{name}
 	}
 	last := archive.Line{Keys: &b.result.Keys}
 	for _, name := range names {
@@ -84,12 +91,12 @@ func (b *backupWriter) saveBuckets(ctx context.Context, from source, all map[str
 			err = b.saveBucket(ctx, from, name)
 		}
 		if err != nil {
-			return remote.StepFailed(fmt.Sprintf("the backup is incomplete: bucket %q", name), err)
+			return remote.StepFailed(fmt.Sprintf("the backup has failed: bucket %q", name), err)
 		}
 	}
 	last.Targets, last.SplitsEntities = b.targets, b.splitsEntities
 	if err := errors.Join(last.Write(b.out), b.out.Flush()); err != nil {
-		return remote.StepFailed("the backup is incomplete", err)
+		return remote.StepFailed("the backup has failed", err)
 	}
 	return nil
 }
@@ -100,7 +107,10 @@ func (b *backupWriter) saveBucket(ctx context.Context, from source, name string)
 	if err != nil {
 		return err
 	}
-	if err := b.warnIfPartial(ctx, from, saved.roles); err != nil {
+	if err := b.noteSplitEntities(ctx, from, saved.roles); err != nil {
+		return err
+	}
+	if err := b.noteUsedNotation(ctx, from); err != nil {
 		return err
 	}
 	err = b.describeTargets(ctx, from, &saved.targets)

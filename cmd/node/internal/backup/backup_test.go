@@ -68,7 +68,8 @@ func TestFailedBackupLeavesNoPartialFile(t *testing.T) {
 		}
 		return etf.Tuple{etf.Atom("ok"), etf.List{etf.Tuple{"k", 1, remotetest.AnyRev, etf.List{}}}, []byte("cursor")}
 	}))
-	require.ErrorContains(t, err, "incomplete")
+	require.ErrorContains(t, err, "has failed")
+	require.NotErrorIs(t, err, ErrIncomplete)
 	require.EqualValues(t, "closed", request.ReasonOf(err))
 	require.Equal(t, "earlier\n", content)
 }

@@ -1,12 +1,10 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 
-	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
@@ -24,16 +22,19 @@ type clusterBackup struct {
 	omitted int
 }
 
-// Write writes a backup. If that fails and to is a regular file, it removes its output, unless the
-// members cannot write to their disks. It changes the bucket and the nodes of c. If values are
-// lost, it writes a complete backup of the other keys, and returns the reason damaged.
+// Write writes a backup, and changes the bucket and the nodes of c. A regular file becomes private.
+// After ErrIncomplete, as for lost values, the output is a valid backup of the other keys. After any
+// other error, it is removed from a regular file, unless the members cannot write to their disks.
 func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Result, error) {
+	output, err := newBackupOutput(to)
+	if err != nil {
+		return Result{}, err
+	}
 	reports, err := c.Neighbors(ctx)
 	if err != nil {
-		return Result{}, remote.StepFailed("the backup is incomplete", err)
+		return Result{}, remote.StepFailed("the backup has failed", err)
 	}
 	c.AddNodes(reports)
-	output := newBackupOutput(to)
 	b := &clusterBackup{backupWriter: newBackupWriter(output, o), cluster: c, readOnly: remote.DisksBlockWrites(reports),
 		lost: make(lostKeys)}
 	if b.readOnly {
@@ -41,14 +42,17 @@ func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Res
 	}
 	b.buckets, err = c.Buckets(ctx)
 	if err != nil {
-		return Result{}, remote.StepFailed("the backup is incomplete", err)
+		return Result{}, remote.StepFailed("the backup has failed", err)
 	}
 	err = b.saveBuckets(ctx, b, b.buckets, o.Bucket)
 	if err != nil && !b.readOnly { // a part of the last copy is better than nothing
 		output.discard()
 	}
 	b.reportLost()
-	return b.result, cmp.Or(err, b.errOmitted())
+	if err != nil {
+		return Result{}, err
+	}
+	return b.result, b.checkComplete(b.describeOmitted())
 }
 
 // list passes the keys of the current bucket that have the prefix to yield, and records those whose
@@ -82,6 +86,6 @@ func (b *clusterBackup) get(ctx context.Context, key any) (request.Entry, error)
 	return e, err
 }
 
-func (b *clusterBackup) hasMessagesOrReceipts(ctx context.Context) (bool, error) {
-	return b.cluster.HasKeyWith(ctx, archive.Message.Prefix(), archive.Receipt.Prefix())
+func (b *clusterBackup) hasKeyWith(ctx context.Context, starts ...any) (bool, error) {
+	return b.cluster.HasKeyWith(ctx, starts...)
 }

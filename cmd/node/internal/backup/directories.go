@@ -2,13 +2,13 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/salvage"
+	"github.com/paxoskv/paxoskv/internal/base/progname"
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/serve/request"
@@ -25,10 +25,13 @@ type directoryBackup struct {
 	doubts, losses int
 }
 
-// Salvage writes a backup from data directories, and passes what it may lack to o.Notify. If it
-// cannot complete the backup and to is a regular file, it removes its output. It also returns an
-// error if the backup is complete, but lacks keys that damage has destroyed.
+// Salvage is Write for data directories, and passes its report to o.Notify. It returns
+// ErrIncomplete unless the directories show that the backup has every acknowledged write.
 func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Result, error) {
+	output, err := newBackupOutput(to)
+	if err != nil {
+		return Result{}, err
+	}
 	survivors, err := salvage.Open(dirs)
 	if err != nil {
 		return Result{}, fmt.Errorf("no backup was written: %w", err)
@@ -37,7 +40,6 @@ func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Resul
 	for _, line := range survivors.Describe() {
 		o.Notify(line)
 	}
-	output := newBackupOutput(to)
 	b := &directoryBackup{backupWriter: newBackupWriter(output, o)}
 	if err := b.saveAll(ctx, survivors, o.Bucket); err != nil {
 		output.discard()
@@ -47,7 +49,7 @@ func Salvage(ctx context.Context, dirs []string, to io.Writer, o Options) (Resul
 	for _, line := range survivors.Verdict(b.doubts + b.losses) {
 		o.Notify(line)
 	}
-	return b.result, b.checkLosses(survivors)
+	return b.result, b.checkComplete(b.describeLosses(survivors))
 }
 
 // salvageSummary returns the counts of a backup from directories, and what to do about its doubts.
@@ -60,15 +62,21 @@ func salvageSummary(saved, doubts int) string {
 	return text
 }
 
-func (b *directoryBackup) checkLosses(survivors *salvage.Survivors) error {
-	const advice = "the backup has all other keys, and can be restored; if you can, add the directories of other nodes"
+// describeLosses returns what the backup may lack and the next step, or "" if it lacks nothing.
+func (b *directoryBackup) describeLosses(survivors *salvage.Survivors) string {
+	var cause string
 	switch {
+	case survivors.HasAllWrites(b.doubts + b.losses):
+		return ""
 	case survivors.MayLackUnnamedKeys():
-		return errors.New("damage may have destroyed keys that cannot be named; " + advice)
+		cause = "damage may have destroyed keys that cannot be named"
 	case b.losses > 0:
-		return fmt.Errorf("keys that could not be recovered: %d; %s", b.losses, advice)
+		cause = fmt.Sprintf("keys that could not be recovered: %d", b.losses)
+	default:
+		cause = "it may lack acknowledged writes, as reported above"
 	}
-	return nil
+	return cause + "; the file is kept, and can be restored: if no other node's directory is left to add, " +
+		"start a new cluster with empty directories, and pass the file to \"" + progname.Name + " restore\""
 }
 
 func (b *directoryBackup) saveAll(ctx context.Context, survivors *salvage.Survivors, only *string) (err error) {
@@ -79,9 +87,6 @@ func (b *directoryBackup) saveAll(ctx context.Context, survivors *salvage.Surviv
 	kinds := make(map[string]remote.Bucket)
 	for name, stored := range b.buckets {
 		kinds[name] = remote.Bucket{Kind: string(stored.Kind)}
-	}
-	if only != nil && b.buckets[remote.ResolveBucket(*only, kinds)] == nil {
-		return fmt.Errorf("no backup was written: the directories have no bucket %q; check --bucket", *only)
 	}
 	return b.saveBuckets(ctx, b, kinds, only)
 }
@@ -142,20 +147,26 @@ func (b *directoryBackup) get(_ context.Context, key any) (request.Entry, error)
 	return entryOf(state)
 }
 
-func (b *directoryBackup) hasMessagesOrReceipts(ctx context.Context) (bool, error) {
-	var live archive.RoleCounts
-	err := b.buckets[b.bucket].EachKey(ctx, func(key term.Raw) error {
-		role := archive.RoleOf(key)
-		if role != archive.Message && role != archive.Receipt || live.HasMessagesOrReceipts() {
-			return nil
+func (b *directoryBackup) hasKeyWith(ctx context.Context, starts ...any) (bool, error) {
+	for _, start := range starts {
+		begins, err := term.Prefix(start)
+		if err != nil {
+			return false, err
 		}
-		state, err := b.buckets[b.bucket].Get(key)
-		if state.Entry != nil {
-			live[role]++
+		isFound := false
+		err = b.buckets[b.bucket].EachKey(ctx, func(key term.Raw) error {
+			if isFound || !begins(string(key)) {
+				return nil
+			}
+			state, err := b.buckets[b.bucket].Get(key)
+			isFound = state.Entry != nil
+			return err
+		})
+		if isFound || err != nil {
+			return isFound, err
 		}
-		return err
-	})
-	return live.HasMessagesOrReceipts(), err
+	}
+	return false, nil
 }
 
 // entryOf converts a stored entry by way of a node's reply, so both sources yield the same line.

@@ -133,7 +133,7 @@ func (b *clusterBackup) listDuringPause(ctx context.Context, save func([]request
 func (b *backupWriter) admit(e request.Entry, saved *references) bool {
 	role := b.roleOf(e.Key)
 	if role == archive.Derived {
-		b.result.OmittedDerived = true
+		b.omittedDerived = true
 		return false
 	}
 	saved.roles[role]++

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -35,12 +34,11 @@ func (b *clusterBackup) reportLost() {
 	clear(b.lost)
 }
 
-// errOmitted returns the error of a complete backup that has omitted lost keys, or nil.
-func (b *clusterBackup) errOmitted() error {
+// describeOmitted returns the consequence of the lost keys for the backup, or "" if there are none.
+func (b *clusterBackup) describeOmitted() string {
 	if b.omitted == 0 {
-		return nil
+		return ""
 	}
-	text := fmt.Sprintf("the backup lacks the damaged keys above (%d); it has the other keys (%d), and can be restored; "+
+	return fmt.Sprintf("it lacks the damaged keys above (%d); it has the other keys (%d), and can be restored; "+
 		"keep the earlier backups, which may have the missing values", b.omitted, b.result.Keys)
-	return &request.Failure{Reason: "damaged", Text: text}
 }

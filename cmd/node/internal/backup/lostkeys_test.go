@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote/remotetest"
-	"github.com/paxoskv/paxoskv/internal/serve/request"
 )
 
 // serveLostKeys lists a lost key, and then version 2 of a Config. A get finds version 1 lost.
@@ -39,7 +38,7 @@ func TestBackupByListingOmitsAndNamesLostKeys(t *testing.T) {
 			var notices []string
 			o := Options{Notify: func(text string) { notices = append(notices, text) }}
 			_, err := Write(t.Context(), oldClusterOfOne(t, isStalled, serveLostKeys), &out, o)
-			require.True(t, request.IsDamaged(err), err)
+			require.ErrorIs(t, err, ErrIncomplete)
 			require.ErrorContains(t, err, "the damaged keys above (2)")
 			require.Subset(t, notices, []string{"not saved: damaged: listed", "not saved: damaged: version 1"})
 			require.Equal(t, isStalled, slices.Contains(notices, readOnlyNotice))

@@ -1,9 +1,14 @@
 package backup
 
 import (
+	"fmt"
 	"io"
 	"os"
+	"runtime"
 )
+
+// privateMode lets only the owner read a backup, as for the files of a data directory.
+const privateMode = 0o600
 
 // backupOutput is the destination of a backup. It can take back what it has written to a file.
 type backupOutput struct {
@@ -13,14 +18,26 @@ type backupOutput struct {
 	start, written int64
 }
 
-func newBackupOutput(to io.Writer) *backupOutput {
-	o := &backupOutput{to: to}
-	if file, isFile := to.(*os.File); isFile {
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-			o.file, o.start = file, info.Size()
+// newBackupOutput makes a regular file private, because the shell has created it with its umask.
+func newBackupOutput(to io.Writer) (*backupOutput, error) {
+	file, isFile := to.(*os.File)
+	if !isFile {
+		return &backupOutput{to: to}, nil
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, fmt.Errorf("no backup was written: %w", err)
+	}
+	if !info.Mode().IsRegular() {
+		return &backupOutput{to: to}, nil
+	}
+	if isShared := info.Mode().Perm()&0o077 != 0; isShared && runtime.GOOS != "windows" { // Windows has no such mode
+		if err := file.Chmod(privateMode); err != nil {
+			return nil, fmt.Errorf("no backup was written: other users have access to the output file, and its mode cannot be changed: %w; "+
+				"write to a file that you own, or to a pipe", err)
 		}
 	}
-	return o
+	return &backupOutput{to: to, file: file, start: info.Size()}, nil
 }
 
 func (o *backupOutput) Write(p []byte) (int, error) {

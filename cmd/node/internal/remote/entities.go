@@ -83,23 +83,35 @@ func (c *Cluster) stateOf(ctx context.Context, kind etf.Atom, record entitykey.R
 	return "", err
 }
 
-// errFound stops a listing at its first match.
-var errFound = errors.New("a key was found")
-
 // HasEntities reports whether a kind has a record. c.Timeout applies to each page of the listing.
 func (c *Cluster) HasEntities(ctx context.Context, kind etf.Atom) (bool, error) {
-	err := c.List(ctx, false, func(page []request.Entry) error {
-		for _, e := range page { // an older node lists all keys
-			if found, _, ok := entitykey.ParseRecordKey(encoded(e.Key)); ok && found == kind {
-				return errFound
+	return c.HasKeyWith(ctx, entitykey.RecordsOf(kind))
+}
+
+// HasKind reports whether a kind has a host, an index, a record, a message or a receipt.
+func (c *Cluster) HasKind(ctx context.Context, kind etf.Atom) (bool, error) {
+	return c.HasKeyWith(ctx, entitykey.HostsOf(kind), entitykey.RecordsOf(kind), entitykey.MessagesOf(kind), entitykey.ReceiptsOf(kind))
+}
+
+// KnownKinds returns the sorted kinds that have a host or an index. Finding the others would
+// require a listing of all records.
+func (c *Cluster) KnownKinds(ctx context.Context) (kinds []etf.Atom, _ error) {
+	prefix, err := NewPrefix(entitykey.AllHosts())
+	if err != nil {
+		return nil, err
+	}
+	err = c.ListPrefix(ctx, prefix, false, func(page []request.Entry) error {
+		for _, e := range page {
+			if key := request.Elements(e.Key); len(key) > 1 {
+				if kind, isAtom := key[1].(etf.Atom); isAtom {
+					kinds = append(kinds, kind)
+				}
 			}
 		}
 		return nil
-	}, request.OptPrefix(entitykey.RecordsOf(kind)))
-	if errors.Is(err, errFound) {
-		return true, nil
-	}
-	return false, err
+	})
+	slices.Sort(kinds)
+	return slices.Compact(kinds), err
 }
 
 // EntityHost is a host key with its value.

@@ -47,7 +47,11 @@ func (c *Cluster) ListPrefix(ctx context.Context, prefix Prefix, withValues bool
 	}, extensions...)
 }
 
-// HasKeyWith reports whether a key of the bucket begins with one of the terms.
+// errFound stops a listing at its first match.
+var errFound = errors.New("a key was found")
+
+// HasKeyWith reports whether a key of the bucket begins with one of the terms. A key whose value is
+// lost counts.
 func (c *Cluster) HasKeyWith(ctx context.Context, starts ...any) (bool, error) {
 	for _, start := range starts {
 		prefix, err := NewPrefix(start)
@@ -60,7 +64,7 @@ func (c *Cluster) HasKeyWith(ctx context.Context, starts ...any) (bool, error) {
 			}
 			return nil
 		})
-		if errors.Is(err, errFound) {
+		if _, hasLost := errors.AsType[*LostKeysError](err); hasLost || errors.Is(err, errFound) {
 			return true, nil
 		} else if err != nil {
 			return false, err

@@ -56,6 +56,9 @@ func (r *restorer) restorePart(ctx context.Context, p *archive.Part, target remo
 	if p.Bucket != bucket.DefaultBucket || r.messages.counts[archive.Message] == 0 {
 		return nil
 	}
+	if err := r.checkNoHostStarted(ctx); err != nil {
+		return err
+	}
 	return r.restoreKeys(ctx, p, true)
 }
 

@@ -2,6 +2,8 @@ package restore
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/paxoskv/paxoskv/cmd/node/internal/archive"
 	"github.com/paxoskv/paxoskv/cmd/node/internal/remote"
@@ -12,7 +14,11 @@ import (
 
 // A backup has whole transactions, so its records, messages and receipts fit each other. A cluster
 // that was used may have handled the messages already, and the receipts may describe changes that
-// its records lack. So a restore puts both only into an unused cluster, and reports the others.
+// its records lack. So a restore puts both only into an unused cluster, and only from one whole
+// backup. It refuses anything else before its first write.
+
+// ErrMessagesAtRisk is wrapped by the error of a restore that needs Options.ForceMessages.
+var ErrMessagesAtRisk = errors.New("a message or a keyed call of an entity may be lost or repeated")
 
 // messagePlan is the decision about the messages and receipts of a backup.
 type messagePlan struct {
@@ -21,14 +27,24 @@ type messagePlan struct {
 	counts archive.RoleCounts
 	// use is the reason why the cluster counts as used, or "".
 	use string
-	// hadHosts reports that a host ran before the first put.
-	hadHosts bool
 	// hadKeys reports that the cluster had a record, a message or a receipt of the backup.
 	hadKeys bool
 	// stored has the messages and the receipts of the backup that the cluster had.
 	stored map[archive.Role]*storedKeys
-	// written counts the messages that the restore has put.
-	written int
+	// missing counts the messages and the receipts to put.
+	missing archive.RoleCounts
+	// backups is the number of parts that have keys of entities.
+	backups int
+}
+
+func (plan *messagePlan) add(p *archive.Part) error {
+	before := plan.counts.EntityKeys()
+	plan.parts = append(plan.parts, p)
+	err := plan.counts.Add(p)
+	if plan.counts.EntityKeys() > before {
+		plan.backups++
+	}
+	return err
 }
 
 // planMessages decides whether the restore may put messages and receipts. It writes nothing.
@@ -36,8 +52,7 @@ func (r *restorer) planMessages(ctx context.Context, buckets map[string]remote.B
 	plan := &r.messages
 	for _, p := range r.file.Parts {
 		if p.Bucket == bucket.DefaultBucket {
-			plan.parts = append(plan.parts, p)
-			if err := plan.counts.Add(p); err != nil {
+			if err := plan.add(p); err != nil {
 				return err
 			}
 		}
@@ -52,13 +67,51 @@ func (r *restorer) planMessages(ctx context.Context, buckets map[string]remote.B
 		if err := r.inspectCluster(ctx); err != nil {
 			return remote.StepFailed("cannot check whether entities have used the cluster", err)
 		}
+		if err := r.countMissing(); err != nil {
+			return err
+		}
 	}
-	return r.warnIfPartial(ctx)
+	if plan.use != "" && plan.missing.HasMessagesOrReceipts() {
+		return r.refuseUnlessForced(fmt.Sprintf("entities have already used this cluster (%s), so it may have handled those that it lacks "+
+			"(messages: %d, receipts: %d)", plan.use, plan.missing[archive.Message], plan.missing[archive.Receipt]))
+	}
+	return r.checkWhole(ctx)
 }
 
-// warnIfPartial reports the options and files with which records and messages may not fit each
-// other. An application without messages and keyed calls gets no warning.
-func (r *restorer) warnIfPartial(ctx context.Context) (err error) {
+// countMissing counts the messages and receipts that the restore would put.
+func (r *restorer) countMissing() error {
+	plan := &r.messages
+	for _, p := range plan.parts {
+		err := p.Each(func(record *archive.Record) error {
+			if !r.isGuarded(record) || record.Orphan || r.hasExpired(record) {
+				return nil
+			}
+			key, err := r.file.Key(record)
+			if err == nil && !plan.stored[record.Role].has(key) {
+				plan.missing[record.Role]++
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refuseUnlessForced returns ErrMessagesAtRisk with its cause, or only reports it.
+func (r *restorer) refuseUnlessForced(cause string) error {
+	if r.ForceMessages {
+		r.notifyf("%v: %s", ErrMessagesAtRisk, cause)
+		return nil
+	}
+	return fmt.Errorf("%w: %s; restore one whole backup into a new cluster before its hosts start, select other keys than those of entities "+
+		"with --prefix or --bucket, or accept that risk with --force-messages", ErrMessagesAtRisk, cause)
+}
+
+// checkWhole refuses the options and files with which records and messages may not fit each other.
+// They are harmless for an application without messages and keyed calls.
+func (r *restorer) checkWhole(ctx context.Context) (err error) {
 	plan := &r.messages
 	usesMessages, isSelection := plan.counts.HasMessagesOrReceipts() || r.file.SplitsEntities, false
 	for _, p := range plan.parts {
@@ -73,7 +126,7 @@ func (r *restorer) warnIfPartial(ctx context.Context) (err error) {
 		cause = "the backup was made with a --prefix that selects only some of the records, messages and receipts"
 	case r.Overwrite && plan.counts[archive.EntityRecord] > 0 && (!plan.counts.HasMessagesOrReceipts() || plan.use != ""):
 		cause = "--overwrite resets the states of entities, but not their messages and receipts"
-	case len(plan.parts) > 1:
+	case plan.backups > 1:
 		cause = "the file has several backups"
 	default:
 		return nil
@@ -82,12 +135,10 @@ func (r *restorer) warnIfPartial(ctx context.Context) (err error) {
 		usesMessages, err = r.cluster.HasKeyWith(ctx, archive.Message.Prefix(), archive.Receipt.Prefix())
 	}
 	if usesMessages {
-		r.notifyf("%s, so a message or a keyed call may be lost or repeated; %s", cause, onlyFullRestore)
+		return r.refuseUnlessForced(cause)
 	}
 	return err
 }
-
-const onlyFullRestore = "only the restore of one whole backup into a new cluster prevents that"
 
 // isGuarded reports whether the plan applies to a record of the current bucket.
 func (r *restorer) isGuarded(record *archive.Record) bool {
@@ -100,68 +151,54 @@ func (r *restorer) isDeferred(record *archive.Record) bool {
 	return r.isGuarded(record) && record.Role == archive.Message && !record.HasDependents
 }
 
-// admit reports whether a message or a receipt is to be put, and otherwise counts it. One that the
-// cluster had stays as it is: a host may have recorded a failure in it, or may end it meanwhile.
+func (r *restorer) hasExpired(record *archive.Record) bool {
+	return record.Until != 0 && record.Until <= r.contacted().Now/1000
+}
+
+// admit reports whether a message or a receipt is to be put. One that the cluster had stays as it
+// is, and counts as restored: a host may have recorded a failure in it, or may end it meanwhile.
 func (r *restorer) admit(record *archive.Record, key any) bool {
-	wasStored := r.messages.stored[record.Role].has(key)
+	if !r.messages.stored[record.Role].has(key) {
+		return !r.hasExpired(record)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case wasStored:
-		r.result.Restored++
-	case record.Until != 0 && record.Until <= r.contacted().Now/1000: // it has expired
-	case r.messages.use == "" || r.ForceMessages:
-		if record.Role == archive.Message {
-			r.messages.written++
-		}
-		return true
-	case record.Role == archive.Message:
-		r.result.WithheldMessages++
-	default:
-		r.result.WithheldReceipts++
-	}
+	r.result.Restored++
 	return false
+}
+
+// checkNoHostStarted fails if a host has started since the cluster was found unused. Its entities
+// may have started without their states or receipts.
+func (r *restorer) checkNoHostStarted(ctx context.Context) error {
+	if plan := &r.messages; plan.use != "" || !plan.missing.HasMessagesOrReceipts() {
+		return nil
+	}
+	host, err := r.anyHost(ctx)
+	if host == "" {
+		return err
+	}
+	r.messages.use = host
+	return r.refuseUnlessForced(host + ", and has started during the restore")
 }
 
 // finishMessages marks the cluster as used, and reports what may have happened to messages.
 func (r *restorer) finishMessages(ctx context.Context, buckets map[string]remote.Bucket) error {
 	plan := &r.messages
-	if r.result.Withheld() > 0 {
-		r.notifyf("messages and receipts of entities were skipped, because %s, so the cluster may have handled them already; "+
-			"restore into a new cluster before its hosts start, or add --force-messages to put them anyway", plan.use)
-		return nil
-	}
-	if plan.counts[archive.Message] == 0 {
+	if !plan.counts.HasMessagesOrReceipts() {
 		return nil
 	}
 	if err := r.cluster.UseBucket(bucket.DefaultBucket, buckets[bucket.DefaultBucket]); err != nil {
 		return err
 	}
 	r.unstarted = false
-	if err := r.warnOfRepeats(ctx); err != nil {
-		return err
+	if plan.counts[archive.Message] > 0 {
+		if _, err := r.putKey(ctx, archive.RestoredKey, archive.RestoredValue, []request.Option{request.OptUntil(paxos.Forever)}); err != nil {
+			return err
+		}
 	}
-	_, err := r.putKey(ctx, archive.RestoredKey, archive.RestoredValue, []request.Option{request.OptUntil(paxos.Forever)})
-	return err
-}
-
-// warnOfRepeats reports the cases in which a message that was put may not take effect exactly once.
-func (r *restorer) warnOfRepeats(ctx context.Context) error {
-	plan := &r.messages
-	if plan.written == 0 {
-		return nil
-	}
-	host, err := r.anyHost(ctx)
-	if host != "" && !plan.hadHosts {
-		r.notifyf("%s, and has started during the restore, so entities may have started without their states or receipts, "+
-			"and messages may have run out of order; to rule that out, repeat the restore with a new cluster and no hosts", host)
-	}
-	switch {
-	case plan.use != "":
-		r.notifyf("messages (%d) were put although %s, so they may be repeated, or run out of order", plan.written, plan.use)
-	case plan.hadKeys:
+	if added := plan.missing[archive.Message]; added > 0 && plan.use == "" && plan.hadKeys {
 		r.notifyf("messages (%d) were added to the entities that the cluster already had, as after an interrupted restore; "+
-			"any that it has dropped, or handled without changing a state, will run again", plan.written)
+			"any that it has dropped, or handled without changing a state, will run again", added)
 	}
-	return err
+	return r.checkNoHostStarted(ctx)
 }

@@ -17,7 +17,7 @@ import (
 
 // restoreBesideHost restores a record and two messages into a cluster in which a host starts after
 // a number of puts.
-func restoreBesideHost(t *testing.T, startsAfter int) (result Result, puts []archive.Role, notices []string) {
+func restoreBesideHost(t *testing.T, startsAfter int, isForced bool) (puts []archive.Role, notices []string, _ error) {
 	var lines string
 	for _, key := range []string{"{paxos_kv_entity_mail,a,1}", "{paxos_kv_entity,a,<<1>>}", "{paxos_kv_entity_mail,a,2}"} {
 		lines += fmt.Sprintf(`{"key":%q,"value":"1","bucket":"PaxosKV"}`, key)
@@ -43,29 +43,45 @@ func restoreBesideHost(t *testing.T, startsAfter int) (result Result, puts []arc
 		puts = append(puts, archive.RoleOf(key))
 		return etf.Tuple{etf.Atom("ok"), r[2], remotetest.AnyRev, true, etf.List{}}
 	})
-	o := Options{Notify: func(text string) { notices = append(notices, text) }, Warn: func(err error) { t.Error(err) }}
-	result, err = Run(t.Context(), clusterOfFakes(t, member), file, o)
-	require.NoError(t, err)
+	o := Options{ForceMessages: isForced, Notify: func(text string) { notices = append(notices, text) }, Warn: func(err error) { t.Error(err) }}
+	_, err = Run(t.Context(), clusterOfFakes(t, member), file, o)
 	mu.Lock()
 	defer mu.Unlock()
-	return result, puts, notices
+	return puts, notices, err
 }
 
-func TestMessagesAreWithheldFromUsedCluster(t *testing.T) {
+var allPuts = []archive.Role{archive.EntityRecord, archive.Message, archive.Message, archive.Derived, archive.Derived}
+
+func TestRestoreIntoUsedClusterIsRefusedBeforeAnyPut(t *testing.T) {
 	t.Parallel()
-	result, puts, notices := restoreBesideHost(t, 0)
-	require.NotContains(t, puts, archive.Message, "a message was put into a used cluster")
-	require.Equal(t, Result{Restored: 1, WithheldMessages: 2}, result)
-	require.Len(t, notices, 1)
-	require.Contains(t, notices[0], "--force-messages")
+	puts, _, err := restoreBesideHost(t, 0, false)
+	require.ErrorIs(t, err, ErrMessagesAtRisk)
+	require.Regexp(t, `^nothing was put: .*late@h.*messages: 2, .*new cluster.*--force-messages`, err.Error())
+	require.Empty(t, puts)
 }
 
-// A restore that stopped for the host would lose the remaining messages.
-func TestMessagesArePutLastAndHostThatStartsMeanwhileIsReported(t *testing.T) {
+func TestHostThatStartsMeanwhileStopsRestoreBeforeMessages(t *testing.T) {
 	t.Parallel()
-	result, puts, notices := restoreBesideHost(t, 1)
-	require.Equal(t, Result{Restored: 3}, result)
-	require.Equal(t, []archive.Role{archive.EntityRecord, archive.Message, archive.Message, archive.Derived, archive.Derived}, puts)
-	require.Len(t, notices, 1)
-	require.Contains(t, notices[0], "late@h, and has started during the restore")
+	puts, _, err := restoreBesideHost(t, 1, false)
+	require.ErrorIs(t, err, ErrMessagesAtRisk)
+	require.ErrorContains(t, err, "late@h, and has started during the restore")
+	require.NotContains(t, puts, archive.Message)
+}
+
+func TestHostThatStartsDuringMessagesFailsRestore(t *testing.T) {
+	t.Parallel()
+	puts, _, err := restoreBesideHost(t, 2, false)
+	require.ErrorIs(t, err, ErrMessagesAtRisk)
+	require.Equal(t, allPuts, puts)
+}
+
+func TestForcedRestorePutsMessagesLastAndReportsHost(t *testing.T) {
+	t.Parallel()
+	for startsAfter := range 3 {
+		puts, notices, err := restoreBesideHost(t, startsAfter, true)
+		require.NoError(t, err)
+		require.Equal(t, allPuts, puts)
+		require.Len(t, notices, 1)
+		require.Contains(t, notices[0], "late@h")
+	}
 }

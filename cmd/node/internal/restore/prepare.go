@@ -56,7 +56,8 @@ func (r *restorer) prepare(ctx context.Context) (map[string]remote.Bucket, error
 		case !old && (p.Kind == archive.Emptiable || p.Kind == archive.Permanent):
 			buckets[p.Bucket] = remote.Bucket{Kind: string(archive.Undecided), Nodes: r.cluster.Nodes()}
 		default:
-			return nil, fmt.Errorf("the node does not run the bucket %q: check --bucket, start the bucket there, or name another node with --at", p.Bucket)
+			return nil, fmt.Errorf("the node does not run the bucket %q, only %q: check --bucket, start the bucket there, or name another node with --at",
+				p.Bucket, report.Buckets)
 		}
 		if err := r.checkLimits(p, limits); err != nil {
 			return nil, err

@@ -1,10 +1,11 @@
 // Package restore puts the keys of a backup into a running cluster. It checks the room, raises the
 // fencing tokens, starts missing buckets, restores ties, marks the indexes of entities as stale,
-// and keeps their messages out of a used cluster.
+// and refuses to lose or repeat their messages.
 package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -21,7 +22,7 @@ import (
 type Options struct {
 	// Overwrite replaces the values of mutable keys.
 	Overwrite bool
-	// ForceMessages puts the messages and receipts of entities even into a used cluster.
+	// ForceMessages restores entities even if messages or keyed calls may be lost or repeated.
 	ForceMessages bool
 	// Notify receives each notice for the user, such as a key that keeps another value.
 	Notify func(text string)
@@ -43,13 +44,7 @@ type Result struct {
 	Derived int
 	// Unreadable lists the restored buckets that no node runs or can start.
 	Unreadable []string
-	// WithheldMessages and WithheldReceipts count the keys that were not put, because entities have
-	// used the cluster.
-	WithheldMessages, WithheldReceipts int
 }
-
-// Withheld returns the number of messages and receipts that were not put.
-func (r Result) Withheld() int { return r.WithheldMessages + r.WithheldReceipts }
 
 // restorer puts the keys of a backup into a cluster.
 type restorer struct {
@@ -73,7 +68,7 @@ type restorer struct {
 	// putBytes is the size of the keys and values whose puts have succeeded.
 	putBytes atomic.Int64
 
-	// mu guards result, revs and messages.written while puts are in flight.
+	// mu guards result and revs while puts are in flight.
 	mu     sync.Mutex
 	result Result
 	// revs maps each record whose entry in the cluster equals the backup's to the rev that a tie to
@@ -102,6 +97,8 @@ func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Option
 		next := "repeat the command to continue"
 		if isFull(err) {
 			next = "make room, and then repeat the command"
+		} else if errors.Is(err, ErrMessagesAtRisk) {
+			return Result{}, remote.StepFailed(fmt.Sprintf("the restore stopped after %d keys", r.result.Restored), err)
 		}
 		return Result{}, remote.StepFailed(fmt.Sprintf("the restore stopped after %d keys; %s", r.result.Restored, next), err)
 	}
@@ -116,7 +113,7 @@ func (r *restorer) restoreParts(ctx context.Context, buckets map[string]remote.B
 			return err
 		}
 	}
-	r.result.Skipped = total - r.result.Restored - r.result.Taken - r.result.Withheld()
+	r.result.Skipped = total - r.result.Restored - r.result.Taken
 	return r.finishMessages(ctx, buckets)
 }
 

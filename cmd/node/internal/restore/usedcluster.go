@@ -23,7 +23,6 @@ func (r *restorer) inspectCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	plan.hadHosts = plan.use != ""
 	if plan.use == "" {
 		err = r.compareRecords(ctx)
 	}

@@ -90,13 +90,17 @@ func (s *Survivors) MayLackUnnamedKeys() bool {
 	return !s.isComplete && len(withKeys) == 1 && !withKeys[0].isWhole()
 }
 
+// HasAllWrites reports whether the directories show that no acknowledged write is missing. named is
+// as for Verdict.
+func (s *Survivors) HasAllWrites(named int) bool { return s.isComplete && named == 0 }
+
 // Verdict returns lines that state what a backup of the directories may lack or wrongly contain.
 // named is the number of keys that were reported with a Doubt.
 func (s *Survivors) Verdict(named int) []string {
 	const unacknowledged = "the backup may contain writes and deletes that were never acknowledged"
 	var lines []string
 	switch gap := s.findGap(s.votersThat(func(*directory) bool { return true })); {
-	case s.isComplete && named == 0:
+	case s.HasAllWrites(named):
 		return []string{
 			"no acknowledged write is missing, unless a directory is an outdated copy: these members intersect every quorum",
 			unacknowledged,
