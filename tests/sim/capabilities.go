@@ -73,7 +73,7 @@ func (h *host) hasMarks() bool { return h.w.opt.Marks && !h.released }
 // learnCapabilities gives l the capabilities of a connected node. A node that has none stands for a
 // release that uses no extension, so it learns that its peers have none either.
 func (l *incarnation) learnCapabilities(h *host) {
-	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs {
+	if incarnation, needs := l.n.Member.NeedsCapabilities(h.name); needs && !l.w.hidesCapabilities() {
 		var names []paxos.Capability
 		if l.capabilities() != nil {
 			names = h.capabilities()

@@ -302,6 +302,8 @@ func (l *incarnation) onResult(r paxos.Result) {
 		c.close(unknown)
 	case paxos.Full:
 		c.onFull()
+	case paxos.Refused:
+		c.onRefused(r.Sent)
 	case paxos.Expired:
 		if c.attempts == 0 {
 			l.w.fail("a put without a window expired", "%s", c)
@@ -314,5 +316,18 @@ func (l *incarnation) onResult(r paxos.Result) {
 		})
 	default:
 		l.w.fail("an answer of no kind", "%s: %v", c, r)
+	}
+}
+
+// onRefused checks and records a call that the younger of two clusters has refused. isRetry is set
+// if an earlier attempt may still take effect.
+func (c *call) onRefused(isRetry bool) {
+	if !c.writes() || c.w.clusters() == 1 {
+		c.w.fail("a refusal without an older cluster", "%s", c)
+	}
+	if isRetry {
+		c.close(unknown)
+	} else {
+		c.close(never)
 	}
 }

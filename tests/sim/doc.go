@@ -39,6 +39,7 @@
 //   - interruptions.go, changes.go, operator.go: runs without a drawn schedule, which interrupt a
 //     change of membership at one step, and have an operator finish or undo it.
 //   - lostdisks.go: the only cases in which one lost disk may cost more than a recovery.
+//   - storages.go: the checks that a persistent cluster keeps its data on its disks.
 //   - witness*.go: the safety checker. It sees every message, and determines independently which
 //     entries were chosen, by which members, and what justified each erasure.
 //   - history.go: the clients' results. Package linear checks their linearizability with two

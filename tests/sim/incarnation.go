@@ -42,6 +42,8 @@ type identity struct {
 	merged epochOf
 	// former is the identity whose records this one has kept when it rejoined, or nil.
 	former *identity
+	// isPersistent reports whether its node has a disk.
+	isPersistent bool
 }
 
 // incarnation is one run of a node: a machine.Node with its simulated driver.
@@ -142,7 +144,7 @@ func (h *host) start(size int) *incarnation {
 	if w.opt.Backwards && h.disk == nil {
 		as.Incarnation = 1000 - h.starts
 	}
-	l := &incarnation{host: h, identity: &identity{id: as}, proposerID: as, creation: uint32(h.starts),
+	l := &incarnation{host: h, identity: &identity{id: as, isPersistent: h.disk != nil}, proposerID: as, creation: uint32(h.starts),
 		ops: make(map[paxos.OpID]*call), releases: make(map[paxos.OpID]bool),
 		reads:  make(map[paxos.OpID]watchedGet),
 		linked: make([]*incarnation, len(w.hosts)), identified: make([]*incarnation, len(w.hosts)), clockOffsets: make(map[string]int64),

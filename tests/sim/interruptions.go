@@ -144,7 +144,7 @@ func (i interruption) run(trace io.Writer) *Violation {
 	o.goal = i.goal(w)
 	o.requireGoal()
 	if w.violation != nil {
-		return w.violation
+		return w.verdict()
 	}
 	w.heal() // former members return too, and must revive no key
 	w.requireProgress()
@@ -230,7 +230,11 @@ func (o *operator) requireSettled() {
 
 // requireGoal waits until the operator has reached its goal, and retires it.
 func (o *operator) requireGoal() {
-	if !o.w.await(operatorTimeout, func() bool { return o.unreached() == nil }) {
+	isReached := func() bool {
+		o.w.endIfAwaitingDirectories()
+		return o.unreached() == nil
+	}
+	if !o.w.await(operatorTimeout, isReached) {
 		o.w.fail("the operator cannot reach its goal", "%s", o.report())
 	}
 	o.retired = true

@@ -15,12 +15,13 @@ func (i interruption) losesOnlyCopy(w *world) bool {
 	return i.size == 1 && i.mishap.lostDisk == i.members && !slices.ContainsFunc(w.runningNodes(), hasCopy)
 }
 
-// checkBootstrapIsExcused checks the first configuration of a second cluster. The survivors may
-// bootstrap only if they cannot know that they have every key, and must have every key anyway.
-func (x *witness) checkBootstrapIsExcused(c *paxos.Config) {
+// checkSalvageIsExcused checks a cluster that needs a salvage, whose result c describes like a
+// re-bootstrap. The survivors may wait only if they cannot know that they have every key, and must
+// have every key anyway.
+func (x *witness) checkSalvageIsExcused(c *paxos.Config) {
 	former, survivors := x.latest, c.Reset.Sources
 	if !x.awaitsFirstMerge(former, c) && !x.awaitsFirstPass(former, survivors) {
-		x.w.fail("a single fault bootstraps the cluster again", "%s follows %s", showConfig(c), showConfig(former))
+		x.w.fail("a single fault needs a salvage", "%s follows %s", showConfig(c), showConfig(former))
 	}
 	x.w.checkNothingLost(c)
 }
@@ -46,7 +47,7 @@ func (x *witness) awaitsFirstPass(former *paxos.Config, survivors []paxos.NodeID
 	return len(former.Vacated()) > 0 && !slices.ContainsFunc(survivors, isCaughtUp)
 }
 
-// racedWithVacating reports whether the re-bootstrap c may lose a chosen entry: a member returned
+// racedWithVacating reports whether the salvage c may lose a chosen entry: a member returned
 // while its seat was being vacated, and voted for the entry. The survivors were running, and missed
 // it only because a message was lost or late, so they had no reason for another pass.
 func (x *witness) racedWithVacating(c *paxos.Config, key paxos.Key, chosen *link) bool {

@@ -58,7 +58,7 @@ func (w *world) allConnected() bool {
 	return true
 }
 
-// checkNothingLost checks that the survivors of a re-bootstrap store the last chosen entry of each
+// checkNothingLost checks that the survivors in a salvage store the last chosen entry of each
 // key, or a later one. Within one cluster, the check of agreement covers that.
 func (w *world) checkNothingLost(c *paxos.Config) {
 	for _, k := range w.keys {

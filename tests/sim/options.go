@@ -32,7 +32,7 @@ const (
 	Disk Profile = "disk"
 	// Recovery restarts more members without their state than the cluster tolerates. Entries may
 	// then be lost, so after a re-bootstrap it checks only agreement within each cluster, the order
-	// of revs, and progress.
+	// of revs, and progress. A persistent cluster must wait instead, which ends the schedule.
 	Recovery Profile = "recovery"
 	// Pairs has one key and two frequent kinds of faults, for bugs that need a rare interleaving of
 	// those two.

@@ -53,11 +53,15 @@ func (w *world) requireProgress() {
 	var undone reason
 	done := func() bool {
 		undone = w.pendingWork()
+		w.endIfAwaitingDirectories()
 		return undone == nil
 	}
 	ok := w.await(progressTimeout, done)
 	if !ok && !w.opt.BoundedLoss && w.clusters() > 1 {
 		w.restartOtherClusters() // the nodes have logged that there is a second cluster
+		ok = w.await(progressTimeout, done)
+	}
+	if !ok && w.violation == nil && w.giveDirectories() {
 		ok = w.await(progressTimeout, done)
 	}
 	if !ok && w.violation == nil && w.isStranded() {

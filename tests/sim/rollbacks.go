@@ -103,7 +103,7 @@ func (l *incarnation) checkStanding() {
 	if rejoined {
 		w.stats.Rejoins++
 		l.starts++ // the new ID uses up an incarnation
-		l.identity = &identity{id: m.Self(), member: w.witness.identities, config: l.config, former: l.identity}
+		l.identity = &identity{id: m.Self(), member: w.witness.identities, config: l.config, former: l.identity, isPersistent: true}
 		w.witness.identities++
 		l.disk.rejoining = l.identity
 	}

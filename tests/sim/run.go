@@ -22,6 +22,8 @@ type Stats struct {
 	Erasures, Releases, Collected    int
 	Epochs, Recoveries, Rebootstraps int
 	Faults                           faultCounts
+	// Salvages counts the schedules that ended with a cluster that waits for its directories.
+	Salvages int
 	// Refused counts the writes that ended as paxos.Full.
 	Refused int
 	// Growths counts the clusters of one that have grown.
@@ -101,6 +103,8 @@ func (w *world) verdict() *Violation {
 		w.stats.Undetectable++
 	case w.violation.Rule == unrecoverable:
 		w.stats.Damage.Unrecoverable++
+	case w.violation.Rule == awaitsDirectories:
+		w.stats.Salvages++
 	default:
 		return w.violation
 	}

@@ -160,6 +160,7 @@ func TestProfilesCoverTheirFaultsAndEvents(t *testing.T) {
 		if p == Recovery {
 			require.Positive(t, stats.Recoveries)
 			require.Positive(t, stats.Rebootstraps)
+			require.Positive(t, stats.Salvages)
 		}
 		if p == Watches {
 			require.Positive(t, stats.Listings)

@@ -74,7 +74,7 @@ func TestUndecidedVacancyLosesNoKey(t *testing.T) {
 		if w.violation == nil {
 			w.checkHistories()
 		}
-		require.Nil(t, w.violation, "seed %d", seed)
+		require.Nil(t, w.verdict(), "seed %d", seed)
 	}
 }
 

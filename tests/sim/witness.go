@@ -211,6 +211,7 @@ func (x *witness) checkConfig(c *paxos.Config) {
 	known := x.configs[at]
 	if known == nil {
 		x.checkSeats(c)
+		x.checkStorage(c)
 		x.configs[at] = c
 		x.w.stats.Epochs++
 		x.recordVacancies(c)
@@ -220,11 +221,8 @@ func (x *witness) checkConfig(c *paxos.Config) {
 		if c.GrewFromOne() {
 			x.w.stats.Growths++
 		}
-		if c.Former != 0 && c.Epoch == 1 && x.w.opt.Outages > 0 {
-			x.w.checkNothingLost(c)
-		}
 		if x.w.forbidsBootstrap && c.Cluster != x.latest.Cluster {
-			x.checkBootstrapIsExcused(c)
+			x.w.fail("a single fault bootstraps the cluster again", "%s follows %s", showConfig(c), showConfig(x.latest))
 		}
 		if c.Former != 0 {
 			x.w.stats.Rebootstraps++

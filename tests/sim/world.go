@@ -67,6 +67,8 @@ type world struct {
 	steps int
 	// forbidsBootstrap is set if no fault justifies a second cluster.
 	forbidsBootstrap bool
+	// awaitsDirectoriesSince is 0, or since when a node has waited: see endIfAwaitingDirectories.
+	awaitsDirectoriesSince int64
 	// hasRequestedResize is set by the first resize, which may vacate seats.
 	hasRequestedResize bool
 	// absentSince and fixedMemory are 0 outside runLongAbsence. They are its start, and the limit
