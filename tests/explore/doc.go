@@ -45,6 +45,9 @@
 // Provisional votes need four or five acceptors, and have a coarser model of their own: see
 // wide.go.
 //
+// A third search has whole nodes, which start and stop with and without their data directories: see
+// startups.go.
+//
 // The simulator covers the rest: how acceptors evaluate ties, repeated rounds within one operation
 // (other than retried writes), permits, multiple keys, and the votes on configurations.
 package explore
