@@ -118,7 +118,7 @@ func requirePassing(t *testing.T, checks map[check]bool) {
 func faults() []fault {
 	return slices.Concat(rounds, attempts, swaps, tokens, epochs, relays, stalled, garbage, leaves, growths, provisional, prefixes, freshReads, remembering, stubs, names, conditionals, entities, exactlyOnce, transactions,
 		surveyVotes, backups, rosters, passes, onlineResizes, spareCopies, fullNodes, logOrders, packedOrders, logRecords, logChecks, logRepairs, logSpace, conversions,
-		vacatedStates, lostEntries)
+		vacatedStates, lostEntries, durableClusters, secondClusters)
 }
 
 // all returns every mutant.

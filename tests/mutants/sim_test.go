@@ -136,7 +136,7 @@ var simulated = []fault{
 		one("recovery.go", ":= voters > 0 || sources", ":= voters >= 0 || sources"),
 		own("TestRecoveryDuringResizeNeedsMergedSurvivor"), "Error Trace"},
 	{"a vote for a founding in spite of a refusal",
-		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members())", "false"),
+		one("configvotes.go", "len(q.Vote.Config.Reset.Sources) == 0 && m.blocksBootstrap(q.Vote.Config.Members(), q.Vote.Config.Former == 0)", "false"),
 		check{pkg: "sim", test: "^TestRefusalsPreventSecondCluster$"}, "a second cluster"},
 }
 

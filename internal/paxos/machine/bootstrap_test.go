@@ -52,3 +52,50 @@ func TestEmptyRebootstrapIsAbandonedWhenSurvivorReturns(t *testing.T) {
 	l.Run(9000)
 	require.Equal(t, paxos.Found, l.op("b", paxos.Request{Kind: paxos.Get, Key: "k"}).Kind)
 }
+
+func (l *lab) setSeeds(name string, seeds ...string) {
+	n := l.Nodes[name]
+	l.Input(n, func(out *paxos.Output) { n.SetSeeds(l.Now, seeds, out) })
+}
+
+func TestTwoOfThreeListedNodesBootstrap(t *testing.T) {
+	l := newLab(t, 3, "a", "b")
+	l.setSeeds("a", "b", "c")
+	l.setSeeds("b", "a", "c")
+	l.Run(5000)
+	l.requireOneCluster()
+}
+
+// The other node has no seeds, and proposes the bootstrap.
+func TestNodeDoesNotVoteForBootstrapWhileSeedsAreUnaccounted(t *testing.T) {
+	l := newLab(t, 3, "a", "b")
+	l.setSeeds("b", "a", "x", "y")
+	l.Run(5000)
+	l.fresh(t, "a", "b")
+	require.True(t, l.Nodes["b"].View().BootstrapBlocked())
+	require.Equal(t, []string{"x", "y"}, l.Nodes["b"].View().Unaccounted())
+
+	l.startJoiners(1, 3, "x") // it sends no Hello
+	l.Run(20_000)
+	l.requireOneCluster()
+}
+
+// A node that is still loading its data directory is connected, and sends nothing.
+func TestSilentSeedIsUnaccounted(t *testing.T) {
+	l := newLab(t, 1, "a")
+	l.setSeeds("a", "b")
+	l.Input(l.Nodes["a"], func(out *paxos.Output) { l.Nodes["a"].PeerUp(l.Now, "b", 1, out) })
+	l.Run(2 * paxos.DefaultTiming.StartupGrace)
+	l.fresh(t, "a")
+}
+
+func TestUnaccountedSeedsDoNotBlockRebootstrap(t *testing.T) {
+	l := running(t, 1, "a")
+	l.start("x", 1, 3)
+	l.Run(1000)
+	l.Stop("a")
+	l.start("a", 2, 3)
+	l.setSeeds("a", "x", "y", "z")
+	l.Run(10_000)
+	l.requireOneCluster()
+}

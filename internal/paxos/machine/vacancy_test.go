@@ -164,7 +164,7 @@ func TestSeatOfMemberWithoutRoomToMergeIsVacated(t *testing.T) {
 	l.wipe("c")
 	l.up("c")
 	c := l.Nodes["c"]
-	l.Input(c, func(out *paxos.Output) { c.SetLimits(l.Now, capacity.Limits{Memory: smallMemory / 8}, out) })
+	l.Input(c, func(out *paxos.Output) { c.SetLimits(l.Now, capacity.Limits{Disk: smallMemory / 8}, out) })
 	l.Run(checkTime)
 	require.True(t, l.config().Has(c.Member.Self()))
 	require.Equal(t, "ab", l.voters())
