@@ -58,4 +58,6 @@
 //     lost entry overwrites its value", "a permanent entry deleted without all members", "a member
 //     with lost records votes", "a rejoin with too few intact members". The runs and schedules with
 //     damage also check all other invariants.
+//  16. Persistent data stays on its disks: checkBootstrap, checkSuccessor, "an in-memory node takes
+//     a persistent seat", "a persistent node bootstraps again".
 package paxos
