@@ -1,16 +1,16 @@
 package dist
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/base/reload"
 	"github.com/paxoskv/paxoskv/internal/base/sleep"
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/base/typed"
@@ -24,12 +24,12 @@ const (
 	maxAllowFileBytes = 1 << 20
 )
 
-// allowList has node names and patterns such as "db*@host". An empty list allows every node.
+// allowList has node names and patterns such as "db*@host".
 type allowList []string
 
 // allows reports whether the list admits a node name.
 func (l allowList) allows(name string) bool {
-	return len(l) == 0 || slices.ContainsFunc(l, func(entry string) bool {
+	return slices.ContainsFunc(l, func(entry string) bool {
 		alive, host, _ := strings.Cut(entry, "@")
 		prefix, several := strings.CutSuffix(alive, "*")
 		own, at, _ := strings.Cut(name, "@")
@@ -37,46 +37,34 @@ func (l allowList) allows(name string) bool {
 	})
 }
 
-// allows reports whether the current allow list admits a node name.
-func (w *Wire) allows(name string) bool { return w.allowList.Load().allows(name) }
+// allows reports whether the current allow list admits a node name. Without a list, every node is
+// admitted.
+func (w *Wire) allows(name string) bool {
+	list := w.allowList.Load()
+	return list == nil || list.allows(name)
+}
 
-// loadAllowList sets the initial allow list.
+// loadAllowList sets the initial allow list, if the options have one.
 func (w *Wire) loadAllowList() error {
-	list := allowList(w.opts.AllowNodes)
-	if w.opts.AllowFile != "" {
-		began := status.Monotonic()
-		text, err := readAllowFile(w.opts.AllowFile)
-		if err == nil {
-			list, err = w.parseAllowFile(text, nil)
+	if w.opts.AllowFile == "" {
+		if len(w.opts.AllowNodes) > 0 {
+			w.allowList.Store(new(allowList(w.opts.AllowNodes)))
 		}
-		if err != nil {
-			return fmt.Errorf("%w: cannot load the allow list %s: %w", ErrOptions, w.opts.AllowFile, err)
-		}
-		w.allowFileRead.Record(began, nil)
+		return nil
 	}
+	began := status.Monotonic()
+	text, readErr := w.allowFile().Read()
+	list, parseErr := w.parseAllowFile(text)
+	if err := cmp.Or(readErr, parseErr); err != nil {
+		return fmt.Errorf("%w: cannot load the allow list %s: %w", ErrOptions, w.opts.AllowFile, err)
+	}
+	w.allowFileRead.Record(began, nil)
 	w.allowList.Store(&list)
 	return nil
 }
 
-// readAllowFile returns the text of a file in UTF-8.
-func readAllowFile(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return "", err
-	}
-	if !info.Mode().IsRegular() { // a pipe could block, and can be read only once
-		return "", errors.New("it is not a regular file")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxAllowFileBytes+1))
-	if len(content) > maxAllowFileBytes {
-		return "", fmt.Errorf("it is larger than %d bytes", maxAllowFileBytes)
-	}
-	return string(typed.Text(content)), err
+func (w *Wire) allowFile() *reload.File {
+	return &reload.File{Path: w.opts.AllowFile, MaxBytes: maxAllowFileBytes}
 }
 
 // The parts of an entry in an allow file, before and after the @.
@@ -89,62 +77,68 @@ var (
 // entries.
 var lineEnding = regexp.MustCompile(`\r\n?|\n`)
 
-// parseAllowFile returns Options.AllowNodes and the entries of a file. current is the list in
-// force, with which it recognizes a file that ends in the middle of an entry.
-func (w *Wire) parseAllowFile(text string, current allowList) (allowList, error) {
-	var entries, lastLine []string
+// parseAllowFile returns Options.AllowNodes and the entries of a file's valid lines. The error
+// describes the first invalid line, or a file without entries.
+func (w *Wire) parseAllowFile(text string) (list allowList, err error) {
+	var entries []string
 	for i, line := range lineEnding.Split(text, -1) {
 		line, _, _ = strings.Cut(line, "#")
-		lastLine = typed.List(line)
-		for _, entry := range lastLine {
-			alive, host, _ := strings.Cut(entry, "@")
-			if !allowedAlive.MatchString(alive) || !allowedHost.MatchString(host) && net.ParseIP(host) == nil {
-				return nil, fmt.Errorf("line %d: %.100q is not a node, such as db1@host or db*@host", i+1, entry)
-			}
+		listed := typed.List(line)
+		if bad := slices.IndexFunc(listed, isInvalidEntry); bad < 0 {
+			entries = append(entries, listed...)
+		} else if err == nil {
+			err = fmt.Errorf("line %d: %.100q is not a node, such as db1@host or db*@host", i+1, listed[bad])
 		}
-		entries = append(entries, lastLine...)
 	}
-	if len(entries) == 0 {
-		return nil, errors.New("it lists no node")
+	if err == nil && len(entries) == 0 {
+		err = errors.New("it lists no node")
 	}
-	last := entries[len(entries)-1]
-	cutOff := slices.IndexFunc(current, func(entry string) bool { return strings.HasPrefix(entry, last) })
-	if len(lastLine) > 0 && cutOff >= 0 && !slices.Contains(current, last) {
-		return nil, fmt.Errorf("it ends with %q, which looks like the start of %q; if the file is complete, add a line ending",
-			last, current[cutOff])
-	}
-	return slices.Concat(w.opts.AllowNodes, entries), nil
+	return slices.Concat(w.opts.AllowNodes, entries), err
+}
+
+func isInvalidEntry(entry string) bool {
+	alive, host, _ := strings.Cut(entry, "@")
+	return !allowedAlive.MatchString(alive) || !allowedHost.MatchString(host) && net.ParseIP(host) == nil
 }
 
 // allowFileWatch is the state of watchAllowFile.
 type allowFileWatch struct {
-	// text is the result of the last read, and logged is the last error that was logged.
-	text, logged string
+	file *reload.File
+	// logged is the last error that was logged.
+	logged string
+}
+
+// newAllowFileWatch reads the file once, because the first poll needs a text to compare with.
+func (w *Wire) newAllowFileWatch() allowFileWatch {
+	file := w.allowFile()
+	_, _ = file.Read() // a poll reports an error that persists
+	return allowFileWatch{file: file}
 }
 
 // watchAllowFile reloads the allow list until the Wire stops.
 func (w *Wire) watchAllowFile() {
 	defer w.work.Done()
-	var watch allowFileWatch
+	watch := w.newAllowFileWatch()
 	for sleep.For(w.ctx, allowFilePollInterval) {
 		w.pollAllowFile(&watch)
 	}
 }
 
-// pollAllowFile applies the file if it has not changed since the previous call, and logs why if it
-// cannot. It always closes the connections of unlisted nodes, because a handshake may have been in
-// flight at the last change.
+// pollAllowFile applies the valid lines of the file once it has settled, and logs each new problem.
+// An unreadable file has no lines. It always closes the connections of unlisted nodes, because a
+// handshake may have been in flight at the last change.
 func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	defer w.closeUnlisted()
 	began := status.Monotonic()
-	text, err := readAllowFile(w.opts.AllowFile)
-	if text != watch.text {
-		watch.text = text
-		return // it may be being written
+	text, isSettled, readErr := watch.file.Poll()
+	if !isSettled {
+		return
 	}
-	if err == nil {
-		err = w.applyAllowFile(text)
+	list, parseErr := w.parseAllowFile(text)
+	if previous := w.allowList.Swap(&list); !slices.Equal(list, *previous) {
+		w.log.Info("allow list reloaded", "file", w.opts.AllowFile, "entries", len(list))
 	}
+	err := cmp.Or(readErr, parseErr)
 	if err == nil {
 		watch.logged = ""
 		w.allowFileRead.Record(began, nil)
@@ -153,27 +147,8 @@ func (w *Wire) pollAllowFile(watch *allowFileWatch) {
 	w.allowFileRead.Record(began, fmt.Errorf("allow list %s: %w", w.opts.AllowFile, err))
 	if err.Error() != watch.logged {
 		watch.logged = err.Error()
-		w.log.Warn("cannot reload the allow list; the previous one stays in use", "file", w.opts.AllowFile, "error", err)
+		w.log.Warn("allow list is invalid; only the nodes of its valid lines may connect", "file", w.opts.AllowFile, "error", err)
 	}
-}
-
-// applyAllowFile replaces the allow list, unless the text is invalid or Options.CheckAllowFile
-// rejects it.
-func (w *Wire) applyAllowFile(text string) error {
-	current := *w.allowList.Load()
-	list, err := w.parseAllowFile(text, current)
-	if err != nil || slices.Equal(list, current) {
-		return err
-	}
-	if check := w.opts.CheckAllowFile; check != nil {
-		err = check(list.allows)
-	}
-	if err != nil {
-		return err
-	}
-	w.allowList.Store(&list)
-	w.log.Info("allow list reloaded", "file", w.opts.AllowFile, "entries", len(list))
-	return nil
 }
 
 // closeUnlisted closes the connections of the nodes that the allow list does not admit.

@@ -1,7 +1,6 @@
 package dist
 
 import (
-	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -27,7 +26,7 @@ func newAllowFile(t *testing.T, text string, o Options) (*allowFile, error) {
 		return nil, err
 	}
 	t.Cleanup(w.Stop)
-	f := &allowFile{Wire: w, t: t}
+	f := &allowFile{Wire: w, t: t, watch: w.newAllowFileWatch()}
 	w.log = slog.New(slog.NewTextHandler(&f.lines, nil))
 	return f, nil
 }
@@ -64,32 +63,42 @@ func TestInvalidAllowFileFailsTheStart(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestInvalidAllowFileChangesNothing(t *testing.T) {
-	const valid = "a@host\nb@host\n"
-	rejectC := func(allows func(string) bool) error {
-		if allows("c@host") {
-			return errors.New("not that one")
-		}
-		return nil
-	}
-	for text, cause := range map[string]string{
-		"":                 "lists no node",
-		"a@host\nb":        "line 2",
-		"a@host\nb@":       "line 2",
-		"a@host\nb@ho":     "the start of",
-		"a@host:9100\n":    "line 1",
-		"a@*\n":            "line 1",
-		"a@host\n\x00\x00": "line 2",
-		"a@host\nc@host\n": "not that one",
-		strings.Repeat("a@host\n", maxAllowFileBytes/4): "larger than",
+func TestAllowFileAdmitsOnlyItsValidLines(t *testing.T) {
+	for text, want := range map[string]struct{ allowed, cause string }{
+		"":                        {"", "lists no node"},
+		"# nobody\n":              {"", "lists no node"},
+		"a@host\nb":               {"a@host", "line 2"},
+		"b@\na@host\nc@host":      {"a@host c@host", "line 1"},
+		"a@host\nremoved: b@host": {"a@host", "line 2"},
+		"a@host:9100\n":           {"", "line 1"},
+		"a@*\n":                   {"", "line 1"},
+		"a@host\n\x00\x00":        {"a@host", "line 2"},
+		strings.Repeat("a@host\n", maxAllowFileBytes/4): {"", "larger than"},
 	} {
-		f, err := newAllowFile(t, valid, Options{CheckAllowFile: rejectC})
+		f, err := newAllowFile(t, "a@host\nb@host\n", Options{})
 		require.NoError(t, err)
-		f.write(valid, 2)
 		f.write(text, 4)
-		require.Equal(t, allowList{"a@host", "b@host"}, *f.allowList.Load(), cause)
-		require.Equal(t, 1, strings.Count(f.lines.String(), cause), f.lines.String())
+		for _, name := range []string{"a@host", "b@host", "c@host"} {
+			require.Equal(t, strings.Contains(want.allowed, name), f.allows(name), "%s in %.40q", name, text)
+		}
+		require.Equal(t, 1, strings.Count(f.lines.String(), want.cause), f.lines.String())
+		require.Contains(t, f.Files()[0].Rejected, want.cause)
 	}
+}
+
+func TestDeletedAllowFileLeavesOnlyFixedNodes(t *testing.T) {
+	f, err := newAllowFile(t, "a@h\n", Options{AllowNodes: []string{"fixed@h"}})
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(f.opts.AllowFile))
+	f.pollAllowFile(&f.watch)
+	require.True(t, f.allows("a@h"), "an editor may be replacing the file")
+	f.pollAllowFile(&f.watch)
+	require.False(t, f.allows("a@h"))
+	require.True(t, f.allows("fixed@h"))
+
+	f.write("a@h\n", 2)
+	require.True(t, f.allows("a@h"))
+	require.Empty(t, f.Files()[0].Rejected)
 }
 
 func TestAllowFileAppliesOnceItIsStable(t *testing.T) {

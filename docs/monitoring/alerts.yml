@@ -140,8 +140,8 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has rejected its {{ $labels.file }} file, and still uses the previous content"
-          description: "Tokens or nodes that the edit removes still have access. Run paxoskv doctor for the cause, and correct the file. Do not restart the node until then: docs/operating/security.md#rejected-file."
+          summary: "{{ $labels.instance }} has rejected its {{ $labels.file }} file, or a line of it"
+          description: "Tokens and nodes without a valid line have no access, and a rejected certificate is not in use. Run paxoskv doctor for the cause, and correct the file. Do not restart the node until then: docs/operating/security.md#rejected-file."
 
       - alert: PaxosKVMemberAway
         expr: sum without (cause) (paxoskv_members_away) > 0 and paxoskv_has_quorum == 1

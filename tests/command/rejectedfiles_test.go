@@ -49,7 +49,11 @@ func TestRejectedFileBlocksRestartUntilCorrected(t *testing.T) {
 			path := filepath.Join(dir, file.name)
 			valid, err := os.ReadFile(path)
 			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(path, []byte("mistyped\n"), 0o600))
+			mistyped := []byte("mistyped\n")
+			if kind != "tls" {
+				mistyped = append(mistyped, valid...) // the valid lines keep admitting the test
+			}
+			require.NoError(t, os.WriteFile(path, mistyped, 0o600))
 			doctor := c.Run([]string{"PAXOSKV_COOKIE=" + c.Cookie(), "HOME=" + t.TempDir(), "ERL_EPMD_PORT=1"},
 				append(tlsFlags(authority.Issue(t.TempDir(), authority)), "doctor", "--wait", c.At(1))...)
 			expect.Logged(t, doctor, "rejected its "+file.finding)

@@ -17,7 +17,8 @@ const (
 type File struct {
 	// Kind is one of the constants above.
 	Kind string `etf:"kind" json:"kind"`
-	// Rejected is why the node still uses an earlier content; "" if it uses the current one.
+	// Rejected is why the node does not use all of the current content; "" if it does. It then uses
+	// the valid lines of an access file or allow list, and the previous content of other files.
 	Rejected string `etf:"rejected" json:"rejected"`
 	// Age is how many milliseconds ago the read began. A later edit may not show in Rejected yet.
 	Age int64 `etf:"age" json:"age"`

@@ -1,23 +1,23 @@
 package access
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/paxoskv/paxoskv/internal/base/reload"
 	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
 const (
-	// reloadInterval is the time between two reads of the file.
-	reloadInterval = time.Second
+	// reloadInterval is the time between two reads of the file. A change applies when two
+	// consecutive reads agree.
+	reloadInterval = 500 * time.Millisecond
 	// maxFileBytes is room for about 100,000 tokens.
 	maxFileBytes = 16 << 20
 )
@@ -34,30 +34,31 @@ type Token struct {
 	revoke context.CancelCauseFunc
 }
 
-// A File has the last valid content of an access file. Except for Follow, its methods are safe for
-// concurrent use.
+// A File has the tokens of an access file's valid lines. Except for Follow, its methods are safe
+// for concurrent use.
 type File struct {
-	path   string
+	source reload.File
 	tokens atomic.Pointer[map[hash]*Token]
 	// names is the number of different names among the tokens.
 	names atomic.Int64
 	// buckets are those that the rights name, and unknown those of them that do not run.
 	buckets []status.UnknownBucket
 	unknown atomic.Pointer[[]status.UnknownBucket]
-	// content is that of the last read, or nil if it has failed. invalid is why it was rejected.
-	content []byte
+	// text is what the tokens were parsed from, and invalid the error of its first invalid line.
+	text    string
 	invalid error
 	// problem is the error that was logged last.
 	problem  string
 	lastRead status.LastRead
 }
 
-// Load reads an access file.
+// Load reads an access file. It fails if the file is unreadable or has an invalid line.
 func Load(path string) (*File, error) {
-	f := &File{path: path}
+	f := &File{source: reload.File{Path: path, MaxBytes: maxFileBytes}}
 	f.tokens.Store(new(map[hash]*Token))
-	_, err := f.reload()
-	return f, err
+	began := status.Monotonic()
+	text, err := f.source.Read()
+	return f, f.apply(began, text, err)
 }
 
 // Find returns the token with a secret, or nil. A nil File has none.
@@ -91,7 +92,7 @@ func (f *File) Follow(ctx context.Context, runs func(bucket string) bool, log *s
 	for {
 		select {
 		case <-ticker.C:
-			f.reloadAndLog(log)
+			f.poll(log)
 			f.checkBuckets(runs, log)
 		case <-ctx.Done():
 			return
@@ -99,51 +100,38 @@ func (f *File) Follow(ctx context.Context, runs func(bucket string) bool, log *s
 	}
 }
 
-// reloadAndLog logs each change, and each new error once.
-func (f *File) reloadAndLog(log *slog.Logger) {
-	switch changed, err := f.reload(); {
+// poll applies the file once it has settled. It logs each change, and each new error once.
+func (f *File) poll(log *slog.Logger) {
+	began := status.Monotonic()
+	text, isSettled, err := f.source.Poll()
+	if !isSettled {
+		return
+	}
+	hasChanged := text != f.text
+	switch err = f.apply(began, text, err); {
 	case err != nil && err.Error() != f.problem:
 		f.problem = err.Error()
-		log.Warn("access file is invalid; the previous rights stay in use", "err", err)
-	case err == nil && changed:
+		log.Warn("access file is invalid; only the tokens of its valid lines are accepted", "tokens", len(*f.tokens.Load()), "err", err)
+	case err == nil && (hasChanged || f.problem != ""):
 		f.problem = ""
 		log.Info("access file reloaded", "tokens", len(*f.tokens.Load()))
 	}
 }
 
-// reload reads the file, and applies it if it has changed and is valid.
-func (f *File) reload() (changed bool, err error) {
-	began := status.Monotonic()
-	defer func() { f.lastRead.Record(began, err) }()
-	content, err := readBounded(f.path)
+// apply installs the valid lines of a read, of which a failed one has none. It records and returns
+// what is wrong with the file.
+func (f *File) apply(began time.Duration, text string, readErr error) error {
+	if text != f.text {
+		grants, invalid := parse(text)
+		f.text, f.invalid = text, invalid
+		f.replace(grants)
+	}
+	err := cmp.Or(readErr, f.invalid)
 	if err != nil {
-		f.content = nil
-		return false, fmt.Errorf("read the access file: %w", err)
+		err = fmt.Errorf("access file %s: %w", f.source.Path, err)
 	}
-	if f.content != nil && bytes.Equal(content, f.content) {
-		return false, f.invalid
-	}
-	f.content, f.invalid = content, nil
-	grants, err := parse(content)
-	if err != nil {
-		f.invalid = fmt.Errorf("access file %s: %w", f.path, err)
-		return false, f.invalid
-	}
-	f.replace(grants)
-	return true, nil
-}
-
-func readBounded(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
-	if err == nil && len(content) > maxFileBytes {
-		err = fmt.Errorf("%s exceeds %d bytes", path, maxFileBytes)
-	}
-	return content, err
+	f.lastRead.Record(began, err)
+	return err
 }
 
 // replace installs the grants, and revokes the tokens that they do not keep unchanged.

@@ -12,7 +12,6 @@ import (
 	"unicode"
 
 	"github.com/paxoskv/paxoskv/internal/base/progname"
-	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
 // A hash identifies a token. A token has 128 random bits, so a fast hash without a salt is enough.
@@ -94,32 +93,37 @@ func firstInvisible(text string) (r rune, found bool) {
 
 var lineEnd = regexp.MustCompile(`\r\n?|\n`)
 
-// parse returns the grants of a file. Several may have one name, so that a token can be rotated.
-func parse(file []byte) (map[hash]Grant, error) {
-	text := string(typed.Text(file))
-	if strings.TrimSpace(text) == "" {
-		return nil, errors.New("it is empty: to revoke every token, leave a line with a # comment")
-	}
-	grants := make(map[hash]Grant)
+// parse returns the grants of a file's valid lines, and the error of the first invalid one. Several
+// grants may have one name, so that a token can be rotated.
+func parse(text string) (grants map[hash]Grant, invalid error) {
+	grants = make(map[hash]Grant)
 	for i, line := range lineEnd.Split(text, -1) {
-		fields := strings.Fields(strings.TrimPrefix(line, "\uFEFF")) // files that were concatenated have several marks
-		if comment := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); comment >= 0 {
-			fields = fields[:comment]
+		if err := addLine(grants, line); err != nil && invalid == nil {
+			invalid = fmt.Errorf("line %d: %w", i+1, err)
 		}
-		if len(fields) == 0 {
-			continue
-		}
-		if r, found := firstInvisible(strings.Join(fields, " ")); found {
-			return nil, fmt.Errorf("line %d has the invisible character %U, as from a terminal or a web page: remove it, or escape it as in a URL", i+1, r)
-		}
-		g, err := parseLine(fields)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
-		}
-		if earlier, repeated := grants[g.hash]; repeated {
-			return nil, fmt.Errorf("line %d: its hash is also that of %s: put all rights of a token on one line", i+1, earlier.Name)
-		}
-		grants[g.hash] = g
 	}
-	return grants, nil
+	return grants, invalid
+}
+
+// addLine adds the grant of a line, unless the line is blank, a comment or invalid.
+func addLine(grants map[hash]Grant, line string) error {
+	fields := strings.Fields(strings.TrimPrefix(line, "\uFEFF")) // files that were concatenated have several marks
+	if comment := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); comment >= 0 {
+		fields = fields[:comment]
+	}
+	if len(fields) == 0 {
+		return nil
+	}
+	if r, found := firstInvisible(strings.Join(fields, " ")); found {
+		return fmt.Errorf("it has the invisible character %U, as from a terminal or a web page: remove it, or escape it as in a URL", r)
+	}
+	g, err := parseLine(fields)
+	if err != nil {
+		return err
+	}
+	if earlier, repeated := grants[g.hash]; repeated {
+		return fmt.Errorf("its hash is also that of %s: put all rights of a token on one line", earlier.Name)
+	}
+	grants[g.hash] = g
+	return nil
 }

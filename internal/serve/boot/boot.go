@@ -39,11 +39,13 @@ type Options struct {
 	Discover discover.Discoverer
 	// Registry, if set, gets the metrics.
 	Registry prometheus.Registerer
-	// HTTP is the listen address of the HTTP server; empty for none. Remote clients need Token, or
+	// HTTP is the listen address of the HTTP server; empty for none. Reads of keys need a token, or
 	// a certificate that Links.TLS trusts.
 	HTTP, Token string
 	// WriteToken enables writes and watches through the HTTP server.
 	WriteToken string
+	// PageToken is that of web.Access.
+	PageToken string
 	// AccessFile is the path of the file with further tokens and their rights.
 	AccessFile string
 	// Certificate, if set, is the HTTP server's own.
@@ -56,20 +58,17 @@ type Options struct {
 // name. ctx bounds only the startup.
 func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
 	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, File: o.AccessFile,
-		TLS: o.Links.TLS, Certificate: o.Certificate})
+		TLS: o.Links.TLS, Certificate: o.Certificate, Plaintext: o.Plaintext})
 	if err != nil {
 		return nil, nil, err
 	}
 	peers := newDiscovery(o.Join, o.Discover, &o.Store)
 	o.Links.Plaintext = o.Plaintext
-	var guard quorumGuard
-	o.Links.CheckAllowFile = guard.check
 	s, wire, err := startNode(ctx, name, o, httpServer)
 	if err != nil {
 		httpServer.Close()
 		return nil, nil, err
 	}
-	guard.store.Store(s)
 	s.Driver.OnStop(httpServer.Close)
 	httpServer.ServeStore(s, web.Options{Profiles: o.Profiles, WriteToken: o.WriteToken})
 	if httpServer != nil {

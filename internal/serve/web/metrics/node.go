@@ -42,7 +42,7 @@ func (o output) report(r *status.Report) {
 	expiries, warnings := certificateTimes(r.Certificates)
 	o.gauges("certificate_expiry_timestamp_seconds", "Expiry time of a certificate that this node presents or trusts, in Unix seconds.", "certificate", expiries)
 	o.gauges("certificate_warning_timestamp_seconds", "Time after which the renewal of a certificate is overdue, in Unix seconds.", "certificate", warnings)
-	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, and uses an earlier content: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
+	o.gauges("file_rejected", "Whether this node has rejected a file that it reloads, or a line of it: 1 or 0. The file is access, allow, https or tls.", "file", rejectedFiles(r.Files))
 	o.gauges("http_sessions", "Live HTTP sessions that this node stores as a member, on whichever node they were opened.", "token", valuesOf(r.Sessions))
 	o.gauges("entities_unhosted", "Alarms and remembered entities of a kind without any host. Each member counts all of them.", "kind", valuesOf(r.Unhosted))
 	o.gauges("build_info", "Always 1; the label is the software version.", "version", values{r.Version: 1})
