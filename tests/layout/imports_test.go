@@ -15,7 +15,7 @@ import (
 var globalRegistrars = map[string][]string{
 	"net/http/pprof":         nil,
 	"golang.org/x/net/trace": nil,
-	"expvar":                 {"github.com/prometheus/client_golang/prometheus"},
+	"expvar":                 {"github.com/prometheus/client_golang/prometheus", "github.com/paxoskv/paxoskv/internal/serve/web/metrics"},
 	"flag":                   {"github.com/ergo-services/ergo/lib"},
 }
 
