@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,39 +20,63 @@ import (
 )
 
 // HTTP serves [Store.Handler] at addr, "host:port". The server starts before there is a quorum, so
-// that a missing quorum can be diagnosed. An address that other machines can reach requires a token
-// or [TLS]. With TLS, the server accepts the same certificates as the nodes accept from each other,
-// and also TLS 1.2. A loopback address is encrypted only with [HTTPCertificate]. While the node
-// loads its data, every route but /livez waits for the first 5 s, and then responds with 503.
+// that a missing quorum can be diagnosed. While the node loads its data, every route but /livez
+// waits for the first 5 s, and then responds with 503.
+//
+// Keys and values need a token on every address: see [HTTPToken]. An address that other machines
+// can reach requires [HTTPCertificate], [TLS] or [Plaintext]. With TLS, the server accepts the same
+// certificates as the nodes accept from each other, also in place of a read token, and also TLS
+// 1.2. A loopback address is encrypted only with HTTPCertificate.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 
-// HTTPToken sets an access token that HTTP clients must send, as a bearer token or as the
-// basic-auth password of any user. Only /livez and /readyz are served without it.
+// HTTPToken sets an access token with which HTTP clients may read everything. They send it as a
+// bearer token, or as the basic-auth password of any user. Only /livez and /readyz are then served
+// without a token. Start refuses a blank secret.
 func HTTPToken(secret string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Token = secret })
+	return startOption(func(o *startOptions) {
+		o.refuseBlankHTTP("HTTPToken", "secret", secret)
+		o.node.Token = secret
+	})
 }
 
 // HTTPWriteToken enables writes and /v1/watch on the server of [HTTP], for clients that send the
-// access token secret as a bearer token, also on loopback and with a client certificate. Those
-// clients may read too. The secret must differ from that of [HTTPToken]; an empty one leaves writes
-// off. docs/reference/http.md describes the requests.
+// access token secret as a bearer token, also if they have a client certificate. Those clients may
+// read too. Start refuses a secret that is blank or equals that of [HTTPToken].
+// docs/reference/http.md describes the requests.
 func HTTPWriteToken(secret string) StartOption {
-	return startOption(func(o *startOptions) { o.node.WriteToken = secret })
+	return startOption(func(o *startOptions) {
+		o.refuseBlankHTTP("HTTPWriteToken", "secret", secret)
+		o.node.WriteToken = secret
+	})
 }
 
 // HTTPAccessFile makes the server of [HTTP] accept the tokens in a file, each with its own rights
-// to buckets and key prefixes. Clients without credentials are then rejected on loopback too. The
-// node reloads the file within about a second of a change. docs/operating/http-access.md describes
-// it.
+// to buckets and key prefixes. Only /livez and /readyz are then served without a token. The node
+// reloads the file within about a second of a change, and revokes each token without a valid line.
+// Start refuses an empty path. docs/operating/http-access.md describes the file.
 func HTTPAccessFile(path string) StartOption {
-	return startOption(func(o *startOptions) { o.node.AccessFile = path })
+	return startOption(func(o *startOptions) {
+		o.refuseBlankHTTP("HTTPAccessFile", "path", path)
+		o.node.AccessFile = path
+	})
 }
 
 // HTTPCertificate makes the server of [HTTP] serve HTTPS on any address, with the certificate and
 // the private key in these PEM files. It needs no [TLS] between the nodes, and authenticates no
-// client. Each new connection uses the current files.
+// client. Each new connection uses the current files. Start refuses an empty path.
 func HTTPCertificate(certFile, keyFile string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Certificate = web.KeyPair{Cert: certFile, Key: keyFile} })
+	return startOption(func(o *startOptions) {
+		o.refuseBlankHTTP("HTTPCertificate", "certFile", certFile)
+		o.refuseBlankHTTP("HTTPCertificate", "keyFile", keyFile)
+		o.node.Certificate = web.KeyPair{Cert: certFile, Key: keyFile}
+	})
+}
+
+// refuseBlankHTTP fails the start if an argument of an option is blank, as from an unset variable.
+func (o *startOptions) refuseBlankHTTP(option, parameter, value string) {
+	if strings.TrimSpace(value) == "" {
+		o.refuse("the %s of %s is empty: pass one, or omit the option", parameter, option)
+	}
 }
 
 // Registry registers the store's Prometheus metrics with r, except those whose labels have
@@ -69,18 +94,41 @@ func Traces(p trace.TracerProvider) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.Traces = p })
 }
 
-// Handler returns an HTTP handler that serves the cluster's status page, Prometheus metrics at
-// /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which /v1/openapi.json
-// describes. The handler is read-only and does no authentication: add your own if others can reach
-// it. To mount it under a prefix, use http.StripPrefix. It serves no Go profiles: add
-// net/http/pprof to your own server. The charts of the page begin with this call.
-func (s *Store) Handler() http.Handler { return s.WritableHandler("") }
+// HandlerOption is an option of [Store.Handler] and [Store.WritableHandler].
+type HandlerOption interface{ handler(*web.Options) }
 
-// WritableHandler is [Store.Handler] with writes and /v1/watch, for clients that send the access
-// token as a bearer token. A blank token leaves them off. Reads are not authenticated: add your own
-// check if others can reach the handler, and let it pass the Authorization header on.
-// docs/reference/http.md describes the requests. Give the server [HTTPConnContext].
-func (s *Store) WritableHandler(token string) http.Handler {
+type ownAuthentication struct{}
+
+func (ownAuthentication) handler(o *web.Options) { o.OwnAuthentication = true }
+
+// OwnAuthentication declares that your program authenticates each request before it calls the
+// handler. The handler then serves all keys and values without a token. Writes still need the token
+// of [Store.WritableHandler], so let your check pass the Authorization header on.
+func OwnAuthentication() HandlerOption { return ownAuthentication{} }
+
+// Handler returns a read-only HTTP handler that serves the cluster's status page, Prometheus
+// metrics at /metrics, the probes /livez and /readyz, and a JSON API under /v1/, which
+// /v1/openapi.json describes. It serves keys and values only with [OwnAuthentication], and
+// otherwise responds with 401 to a request for them. The tokens of Start's options do not apply.
+//
+// To mount it under a prefix, use http.StripPrefix. It serves no Go profiles. The charts of the
+// page begin with this call.
+func (s *Store) Handler(opts ...HandlerOption) http.Handler { return s.handler(web.Options{}, opts) }
+
+// WritableHandler is [Store.Handler] with reads, writes and /v1/watch for clients that send the
+// access token as a bearer token. It panics if the token is blank. docs/reference/http.md describes
+// the requests. Give the server [HTTPConnContext].
+func (s *Store) WritableHandler(token string, opts ...HandlerOption) http.Handler {
+	if strings.TrimSpace(token) == "" {
+		panic("paxoskv: the token of WritableHandler is empty: pass one, or call Handler for a handler without writes")
+	}
+	return s.handler(web.Options{WriteToken: token}, opts)
+}
+
+func (s *Store) handler(o web.Options, opts []HandlerOption) http.Handler {
+	for _, opt := range opts {
+		opt.handler(&o)
+	}
 	s.recordHistory()
 	var mu sync.Mutex
 	var last *bucket.Store
@@ -93,7 +141,7 @@ func (s *Store) WritableHandler(token string) http.Handler {
 		case on.IsStarting():
 			return web.Starting(on.Driver.StartActivity())
 		default:
-			last, handler = on, web.Handler(on, web.Options{WriteToken: token})
+			last, handler = on, web.Handler(on, o)
 		}
 		return handler
 	}

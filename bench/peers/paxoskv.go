@@ -83,7 +83,7 @@ func startOurs(ctx context.Context, s seat, options driver.Options) (node, error
 
 // serveHTTP starts the server of the flag --http.
 func serveHTTP(address string, logger *slog.Logger) error {
-	server, err := web.Listen(address, web.Access{WriteToken: writeToken})
+	server, err := web.Listen(address, web.Access{WriteToken: writeToken, Plaintext: true})
 	if err == nil {
 		server.Serve(web.Handler(bucket.Any(""), web.Options{WriteToken: writeToken}), logger)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // profileHandler returns the handler for the requests below /debug/pprof/, or nil without --pprof.
-// Profiling slows the node down and exposes its command line.
+// Profiling slows the node down. Package web omits the route with the command line.
 func profileHandler(cfg config.Web) http.Handler {
 	if !cfg.Pprof {
 		return nil

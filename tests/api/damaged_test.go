@@ -85,7 +85,7 @@ func TestHTTPPassesLostKey(t *testing.T) {
 	_, kv := startWithLostKey(t)
 	get := func(path string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
-		kv.Handler().ServeHTTP(w, httptest.NewRequestWithContext(apptest.Context(t), http.MethodGet, "http://localhost"+path, nil))
+		kv.Handler(paxoskv.OwnAuthentication()).ServeHTTP(w, httptest.NewRequestWithContext(apptest.Context(t), http.MethodGet, "http://localhost"+path, nil))
 		return w
 	}
 	w := get("/v1/kv/lost")
@@ -112,7 +112,7 @@ func TestStatusPageListsLostKey(t *testing.T) {
 	var rows []row
 	for after, isFirst := "", true; after != "" || isFirst; isFirst = false {
 		w := httptest.NewRecorder()
-		kv.Handler().ServeHTTP(w, httptest.NewRequestWithContext(apptest.Context(t), http.MethodGet, "http://localhost/list?after="+after, nil))
+		kv.Handler(paxoskv.OwnAuthentication()).ServeHTTP(w, httptest.NewRequestWithContext(apptest.Context(t), http.MethodGet, "http://localhost/list?after="+after, nil))
 		require.Equal(t, http.StatusOK, w.Code, w.Body)
 		var page struct {
 			Keys []row

@@ -1,10 +1,13 @@
 package api_test
 
 import (
+	"context"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -120,22 +123,80 @@ func TestHTTPWriteTokenAdmitsOnlyItsWrites(t *testing.T) {
 	n.requireValue("k", "writer")
 }
 
-func TestHTTPWriteTokenAloneLeavesLoopbackReadsOpen(t *testing.T) {
+func TestHTTPWriteTokenAloneAlsoProtectsKeys(t *testing.T) {
 	t.Parallel()
 	n := startHTTP(t, paxoskv.HTTPWriteToken("writer"))
 	n.require(http.StatusCreated, "PUT /v1/kv/k", "writer")
-	n.require(http.StatusOK, "GET /v1/kv/k", "")
+	n.require(http.StatusUnauthorized, "GET /v1/kv/k", "")
+	n.require(http.StatusOK, "GET /metrics", "")
 	n.require(http.StatusUnauthorized, "PUT /v1/kv/k", "")
 	n.require(http.StatusUnauthorized, "PUT /v1/kv/k", "other")
 	n.requireValue("k", "writer")
 }
 
-func TestEmptyHTTPWriteTokenLeavesWritesOff(t *testing.T) {
+func TestNodeWithoutTokenServesNoKeys(t *testing.T) {
 	t.Parallel()
-	n := startHTTP(t, paxoskv.HTTPWriteToken(""))
-	n.require(http.StatusMethodNotAllowed, "PUT /v1/kv/k", "")
+	n := startHTTP(t)
+	_, err := n.store.Put(apptest.Context(t), []byte("hidden/key"), []byte("hidden value"))
+	require.NoError(t, err)
 	n.require(http.StatusMethodNotAllowed, "PUT /v1/kv/k", "any")
-	n.require(http.StatusNotFound, "GET /v1/kv/k", "")
+	n.require(http.StatusUnauthorized, "GET /v1/kv/hidden/key", "")
+
+	get := func(h http.Handler, path string) *httptest.ResponseRecorder {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := httptest.NewRecorder()
+		h.ServeHTTP(firstEvents{w, cancel}, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
+		return w
+	}
+	own := paxoskv.OwnAuthentication()
+	for _, path := range []string{"/v1/kv/hidden/key", "/metrics", "/v1/status", "/live"} {
+		for _, h := range []http.Handler{n.store.Handler(own), n.store.WritableHandler("writer", own)} {
+			expect.Eventually(t, "the key in "+path, func() bool { return strings.Contains(get(h, path).Body.String(), "hidden") })
+		}
+	}
+	for _, h := range []http.Handler{n.store.Handler(), n.store.WritableHandler("writer")} {
+		refusal := get(h, "/v1/kv/hidden/key")
+		require.Equal(t, http.StatusUnauthorized, refusal.Code)
+		require.Regexp(t, "HTTPToken.*OwnAuthentication", refusal.Body.String())
+		for _, path := range []string{"/metrics", "/v1/status", "/v1/cluster", "/readyz?verbose", "/live"} {
+			got := get(h, path)
+			require.Equal(t, http.StatusOK, got.Code, path)
+			require.NotContains(t, got.Body.String(), "hidden", path)
+		}
+	}
+}
+
+// firstEvents ends a stream of events at its first flush.
+type firstEvents struct {
+	*httptest.ResponseRecorder
+	end func()
+}
+
+func (w firstEvents) Flush() { w.end() }
+
+func TestWritableHandlerRefusesBlankToken(t *testing.T) {
+	t.Parallel()
+	require.Panics(t, func() { paxoskv.Default().WritableHandler("") })
+	require.Panics(t, func() { paxoskv.Default().WritableHandler("\n") })
+}
+
+// This program has imported the library, and go test has passed it flags.
+func TestDefaultMuxShowsNoArguments(t *testing.T) {
+	t.Parallel()
+	require.Greater(t, len(os.Args), 1)
+	server := httptest.NewServer(http.DefaultServeMux)
+	defer server.Close()
+	response, err := server.Client().Get(server.URL + "/debug/vars")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	var vars struct {
+		Cmdline  []string
+		Memstats map[string]any
+	}
+	require.NoError(t, json.NewDecoder(response.Body).Decode(&vars))
+	require.Equal(t, os.Args[:1], vars.Cmdline)
+	require.NotEmpty(t, vars.Memstats, "a program that uses expvar keeps its page")
 }
 
 func TestHTTPAccessFileGrantsAndRevokesRights(t *testing.T) {
@@ -186,7 +247,7 @@ func TestHTTPCertificateEncryptsAndIsRenewed(t *testing.T) {
 	plain.requireValue("k", "writer")
 
 	second.Issue(dir, second)
-	plain.trusting(second).await(http.StatusOK, "GET /v1/kv/k", "")
+	plain.trusting(second).await(http.StatusOK, "GET /v1/kv/k", "writer")
 	requireUntrusted(first)
 }
 
@@ -205,8 +266,12 @@ func TestStartRefusesInvalidHTTPProtection(t *testing.T) {
 		"missing access file":           {paxoskv.HTTPAccessFile(missing), missing},
 		"malformed access file":         {paxoskv.HTTPAccessFile(malformed), "sha256:HASH"},
 		"missing certificate":           {paxoskv.HTTPCertificate(missing, one+"/key.pem"), missing},
-		"certificate without a key":     {paxoskv.HTTPCertificate(one+"/cert.pem", ""), "needs both"},
-		"key without a certificate":     {paxoskv.HTTPCertificate("", one+"/key.pem"), "needs both"},
+		"certificate without a key":     {paxoskv.HTTPCertificate(one+"/cert.pem", ""), "keyFile of HTTPCertificate is empty"},
+		"key without a certificate":     {paxoskv.HTTPCertificate("", one+"/key.pem"), "certFile of HTTPCertificate is empty"},
+		"empty certificate":             {paxoskv.HTTPCertificate("", ""), "HTTPCertificate is empty"},
+		"empty read token":              {paxoskv.HTTPToken(""), "HTTPToken is empty"},
+		"empty write token":             {paxoskv.HTTPWriteToken(""), "HTTPWriteToken is empty"},
+		"empty access file path":        {paxoskv.HTTPAccessFile(""), "HTTPAccessFile is empty"},
 		"key of another certificate":    {paxoskv.HTTPCertificate(one+"/cert.pem", other+"/key.pem"), "does not match"},
 	} {
 		t.Run(name, func(t *testing.T) {

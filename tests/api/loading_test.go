@@ -93,5 +93,5 @@ func TestLoadingNodeIsLiveAndRefusesRequests(t *testing.T) {
 	defer s.Stop()
 	require.Equal(t, []int{200, 200, 503, 503, 503}, duringLoad)
 	urls = append(urls, "http://"+address+"/v1/kv/k")
-	expect.Eventually(t, "both servers serve", func() bool { return fmt.Sprint(codes()) == "[200 200 200 200 404 404]" })
+	expect.Eventually(t, "both servers serve", func() bool { return fmt.Sprint(codes()) == "[200 200 200 200 401 401]" })
 }

@@ -63,7 +63,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 		def start_link(_), do: Agent.start_link(fn -> 0 end)
 	end`)
 	at := fmt.Sprintf("localhost:%d", ports.Free(t, 1)[0])
-	c.StartShell(4, "--http", at)
+	c.StartShell(4, "--http", at, "--http-token", "secret")
 
 	for _, code := range elixirTasks(t) {
 		require.Regexp(t, `^(:ok|{:ok, .*})$`, e.Eval("alias PaxosKV.Client; %s", code), code)
@@ -75,7 +75,7 @@ func TestDocumentedTasksWorkFromElixirAndHTTP(t *testing.T) {
 		})
 	}
 
-	web := cluster.NewSite(t, "http://"+at)
+	web := cluster.NewSite(t, "http://user:secret@"+at)
 	for _, key := range []string{"color", "job", "owner", "lease", "{paxos_kv_singleton,leader}", "{paxos_kv_names,tally}"} {
 		web.Says("/v1/key?key="+key, http.StatusOK, `"found":true`)
 	}

@@ -109,7 +109,7 @@ func (w *walkthrough) checkRegistration(session, successor string) {
 	w.run(again, http.StatusLocked, `"reason":"locked"`)
 
 	w.send("DELETE", "sessions/"+session, "", http.StatusNoContent)
-	cluster.NewSite(w.t, "http://"+w.nodes[0]).Says("/v1/kv/workers/7", http.StatusNotFound)
+	cluster.NewSite(w.t, "http://user:SECRET@"+w.nodes[0]).Says("/v1/kv/workers/7", http.StatusNotFound)
 	w.run(again, http.StatusCreated, `"key":"workers/7"`)
 }
 

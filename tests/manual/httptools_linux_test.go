@@ -159,7 +159,7 @@ func TestPrometheusReadsTargetsFromKeyAndServesDashboard(t *testing.T) {
 	code, body = call("POST", node+"/v1/sessions?ttl=1h", "")
 	require.Equal(t, 201, code, body)
 	isOpened := func(path string) bool {
-		got, err := http.Get("http://" + node + path)
+		got, err := http.Get("http://user:SECRET@" + node + path)
 		require.NoError(t, err)
 		t.Cleanup(func() { got.Body.Close() })
 		return got.StatusCode == http.StatusOK

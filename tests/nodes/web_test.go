@@ -17,7 +17,7 @@ func TestHealthEndpointReportsNodeState(t *testing.T) {
 	free := ports.Free(t, 4)
 	start := func(number int) (*cluster.Shell, cluster.Site) {
 		at := fmt.Sprintf("localhost:%d", free[number-1])
-		return c.StartShell(number, "--http", at, "--join", cluster.Name(2)+","+cluster.Name(3)), cluster.NewSite(t, "http://"+at)
+		return c.StartShell(number, "--http", at, "--http-token", "secret", "--join", cluster.Name(2)+","+cluster.Name(3)), cluster.NewSite(t, "http://user:secret@"+at)
 	}
 	_, first := start(1)
 	first.Says("/readyz?verbose", http.StatusServiceUnavailable, "1 of 3 nodes", "bootstrap needs 2", cluster.Name(2)+": ", "refused")

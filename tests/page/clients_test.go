@@ -45,7 +45,7 @@ func TestStatusPageShowsClientsMutableKeysAndFailedPuts(t *testing.T) {
 	entry, err = kv.Swap(ctx, entry, 200)
 	require.NoError(t, err)
 
-	server := httptest.NewServer(kv.Handler())
+	server := httptest.NewServer(kv.Handler(paxoskv.OwnAuthentication()))
 	t.Cleanup(server.Close)
 	t.Cleanup(server.CloseClientConnections)
 	b := openBrowser(t, server.URL+"/#limit")

@@ -155,7 +155,7 @@ func supervise(t *testing.T, c *paxoskvtest.Cluster, node int, children ...gen.S
 // openPageOf opens the status page of a store.
 func openPageOf(t *testing.T, kv *paxoskv.Store) *browser {
 	t.Helper()
-	server := httptest.NewServer(kv.Handler())
+	server := httptest.NewServer(kv.Handler(paxoskv.OwnAuthentication()))
 	t.Cleanup(server.Close)
 	t.Cleanup(server.CloseClientConnections)
 	return openBrowser(t, server.URL)

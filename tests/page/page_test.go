@@ -101,9 +101,14 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	c := cluster.New(t, cluster.Setup{})
 	free := ports.Free(t, 2)
 	at, elsewhere := fmt.Sprintf("localhost:%d", free[0]), fmt.Sprintf("localhost:%d", free[1])
-	first := c.StartShell(1, "--http", at)
+	first := c.StartShell(1, "--http", at, "--http-write-token", "secret")
 	b := openBrowser(t, "http://"+at)
 	b.shows("h1", "No cluster yet")
+	b.shows("#findings .critical", "1 finding", "Enter an access token")
+	b.is("document.querySelector('#login').checkVisibility() && !document.querySelector('#lookup').checkVisibility()")
+	require.NoError(t, chromedp.Do(b.ctx, chromedp.SetValue("#secret", "secret")))
+	_, err := chromedp.RunResponse(b.ctx, chromedp.SendKeys("#secret", "\r"))
+	require.NoError(t, err)
 	b.shows("#findings .critical", "Start 1 more node")
 	second, third := c.StartShell(2), c.StartShell(3)
 	b.shows("h1", "3 of 3 members")
@@ -122,8 +127,9 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	b.shows("#answer", "No bucket", "{user,43}")
 
 	// A spare hears of it from a member.
-	spare := c.StartShell(4, "--http", elsewhere)
-	other := openBrowser(t, "http://"+elsewhere)
+	spare := c.StartShell(4, "--http", elsewhere, "--http-write-token", "secret")
+	other := openBrowser(t, "http://"+elsewhere+"/#token=secret")
+	other.is("location.hash === ''")
 	other.shows("#ring .spare", "node4")
 	other.shows("#events .chosen", "{user,42}")
 	spare.Kill()
@@ -144,7 +150,7 @@ func TestStatusPageShowsKeysAndFailures(t *testing.T) {
 	b.shows("h1", "No update from node1")
 	b.shows("#live", "disconnected")
 
-	c.StartShell(1, "--http", at)
+	c.StartShell(1, "--http", at, "--http-write-token", "secret")
 	b.shows("#live", "live") // without a reload
 	b.shows("h1", "No cluster yet")
 }

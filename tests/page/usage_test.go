@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
@@ -17,7 +18,7 @@ func TestStatusPageShowsStoredBytes(t *testing.T) {
 	t.Parallel()
 	const markup = "<img src=x onerror=pwned=1>/"
 	kv := apptest.Cluster(t, 3).Store(0)
-	server := httptest.NewServer(kv.Handler())
+	server := httptest.NewServer(kv.Handler(paxoskv.OwnAuthentication()))
 	t.Cleanup(server.Close)
 	t.Cleanup(server.CloseClientConnections)
 	b := openBrowser(t, server.URL)

@@ -58,7 +58,7 @@ type Options struct {
 // name. ctx bounds only the startup.
 func Node(ctx context.Context, name string, o Options) (*bucket.Store, *dist.Wire, error) {
 	httpServer, err := web.Listen(o.HTTP, web.Access{Token: o.Token, WriteToken: o.WriteToken, File: o.AccessFile,
-		TLS: o.Links.TLS, Certificate: o.Certificate, Plaintext: o.Plaintext})
+		TLS: o.Links.TLS, Certificate: o.Certificate, PageToken: o.PageToken, Plaintext: o.Plaintext})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
 	"github.com/paxoskv/paxoskv/internal/store/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -18,7 +19,7 @@ func TestOnlyAQuorumReportsAbsence(t *testing.T) {
 	parts.Long(t)
 	net, buckets := buckettest.NewNet(t, 3, 3, nil)
 	cutOff, connected := newAPI(t, buckets[0].Store()), newAPI(t, buckets[1].Store())
-	page := site{t, cutOff}
+	page := site{t, web.Handler(buckets[0].Store(), web.Options{OwnAuthentication: true})}
 	const url = " /v1/key?bucket=B&key=k"
 
 	net.Mute(buckets[0], buckets[1], true)

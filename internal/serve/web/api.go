@@ -20,14 +20,19 @@ func (s *service) serveAPI(m router) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(openapi) // the client may have disconnected
 	})))
-	m.Handle("GET /v1/status", s.showingKeys(accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, statusBody(report.Current(s.store)))
-	})))))
+	m.Handle("GET /v1/status", s.describingCluster(s.statusHandler(statusBody), s.statusHandler(statusWithoutKeys)))
 	m.Handle("GET /v1/cluster", accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, clusterOf(report.Of(s.store)))
 	}))))
-	m.Handle("GET /v1/key", s.route(serveKey, "key", "bucket", "raw"))
+	m.Handle("GET /v1/key", s.route(serveKey, "key", "bucket", "raw", "stale"))
 	m.Handle("GET /v1/keys", s.route(serveKeys, "bucket", "prefix", "limit", "after", "sorted", "start_after"))
+}
+
+// statusHandler returns the handler of /v1/status, which responds with a part of the report.
+func (s *service) statusHandler(body func(status.Report) status.Report) http.Handler {
+	return accepting(s.reporting(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, http.StatusOK, body(report.Current(s.store)))
+	})))
 }
 
 // cluster is the response of /v1/cluster: this node's view of the cluster.
@@ -82,4 +87,10 @@ func statusBody(r status.Report) status.Report {
 		r.Seats[i].Vacated = false // its incarnation is 0
 	}
 	return r
+}
+
+// statusWithoutKeys is statusBody without the only field that has parts of keys.
+func statusWithoutKeys(r status.Report) status.Report {
+	r.Usage.Prefixes = nil
+	return statusBody(r)
 }

@@ -13,11 +13,17 @@ import (
 )
 
 // A Server authenticates each request, and passes its client to the handler in the request's
-// context. The handler authorizes a token of the access file. Any other client may read everything,
-// and write with the write token.
+// context. The handler authorizes a token of the access file by its rights. With other credentials
+// a client may read everything, and write with the write token. Without any, it gets no keys.
+
+// readAll is the right to read all keys.
+var readAll = access.Right{Level: access.Read}
 
 var (
-	errNoToken      = errors.New("the token is missing or wrong: send it as a bearer token, or for a read also as a password")
+	errNoToken    = errors.New("the token is missing or wrong: send it as a bearer token, or for a read also as a password")
+	errNeedsToken = errors.New("keys, values and profiles need a token, which is missing or wrong: start the node with " +
+		"PAXOSKV_HTTP_TOKEN (paxoskv.HTTPToken), and send that as a bearer token or as a password; " +
+		"a program that mounts Store.Handler behind its own check passes paxoskv.OwnAuthentication()")
 	errUnauthorized = errors.New("the write token is missing or wrong: send it as Authorization: Bearer TOKEN")
 	errFromBrowser  = errors.New("the request has an Origin header: web pages may not write, or use /v1/watch")
 	errWritesOff    = errors.New("writes and /v1/watch are off: start the node with --http-write-token or --http-access-file, " +
@@ -62,13 +68,16 @@ func bearerToken(r *http.Request) string {
 	return strings.TrimSpace(sent)
 }
 
-// require returns an error if the request has a token of the access file that lacks a right.
+// require returns an error if the client of a request lacks a right.
 func (s *service) require(r *http.Request, needed access.Right) error {
-	t := tokenOf(r)
-	if t == nil || t.Rights.Allow(needed) {
+	switch c := s.senderOf(r); {
+	case c.may(needed):
 		return nil
+	case c.token == nil:
+		return s.reject(r, errNeedsToken)
+	default:
+		return s.reject(r, fmt.Errorf("%w: the access token %s lacks the right %.300s", errNoRight, c.token.Name, needed))
 	}
-	return s.reject(r, fmt.Errorf("%w: the access token %s lacks the right %.300s", errNoRight, t.Name, needed))
 }
 
 // reject logs why the token of a request is not allowed, and returns that error.
@@ -87,11 +96,24 @@ func logRejection(to *slog.Logger, limit *logLimit, r *http.Request, token strin
 // showingKeys returns h, which may show any key, for the clients that may read all of them.
 func (s *service) showingKeys(h http.Handler) endpoint {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		err := s.require(r, access.Right{Level: access.Read})
+		err := s.require(r, readAll)
 		if err == nil {
 			h.ServeHTTP(w, r)
 		}
 		return err
+	}
+}
+
+// describingCluster returns a route with the state of the cluster. A client that may read all keys
+// gets withKeys, and one without credentials gets withoutKeys. A token of the access file gets only
+// what its rights grant.
+func (s *service) describingCluster(withKeys, withoutKeys http.Handler) endpoint {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if c := s.senderOf(r); c.token != nil || c.readsAll {
+			return s.showingKeys(withKeys)(w, r)
+		}
+		withoutKeys.ServeHTTP(w, r)
+		return nil
 	}
 }
 

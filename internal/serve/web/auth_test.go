@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -179,9 +180,26 @@ func TestEveryRouteWithEveryKindOfToken(t *testing.T) {
 	}
 	n := startGuarded(t, "r3ad")
 	require.ElementsMatch(t, web.Patterns(n.store), slices.Collect(maps.Keys(routes)), "each route needs a row")
+	// Neither of these servers has a read token or an access file.
+	handler := web.Handler(n.store, web.Options{WriteToken: writeToken, Profiles: http.DefaultServeMux})
+	mounted := httptest.NewServer(handler)
+	t.Cleanup(mounted.Close)
+	own, err := web.Listen("localhost:0", web.Access{WriteToken: writeToken})
+	require.NoError(t, err)
+	t.Cleanup(own.Close)
+	own.Serve(handler, slog.New(slog.DiscardHandler))
+	withoutToken := []string{"GET /livez", "GET /readyz", "GET /metrics", "GET /v1/openapi.json", "GET /v1/cluster",
+		"GET /v1/status", "GET /", "GET /rights", "GET /live"}
 	for pattern, requests := range routes {
 		method, _, _ := strings.Cut(pattern, " ")
 		for target, allowed := range requests {
+			for _, url := range []string{own.URL(), mounted.URL} {
+				stranger := &guardedNode{t: t, url: url, secrets: n.secrets}
+				for _, name := range []string{"none", "wrong"} {
+					code := stranger.code(name, method+" "+target)
+					require.Equal(t, slices.Contains(withoutToken, pattern), code != 401, "%s %s without a token: %d", method, target, code)
+				}
+			}
 			for name := range n.secrets {
 				code := n.code(name, method+" "+target)
 				require.Equal(t, slices.Contains(strings.Fields(allowed), name), code != 401 && code != 403, "%s %s with %s: %d", method, target, name, code)
@@ -221,18 +239,16 @@ func TestRevocationEndsWatchesAndIsLogged(t *testing.T) {
 	require.Equal(t, 403, n.code("a-write", "GET /v1/kv/b/k"))
 	require.Equal(t, 1, n.logged(`msg="HTTP request rejected" token=a-write`))
 
-	n.lines["typo"] = "typo read:PaxosKV/*"
-	n.save()
-	expect.Eventually(t, "the invalid file is logged", func() bool { return n.logged("the previous rights stay") == 1 })
 	watch := n.send("a-read", "GET /v1/kv?prefix=a/&watch")
 	defer watch.Body.Close()
 	require.Equal(t, 200, watch.StatusCode)
 
-	delete(n.lines, "typo")
+	n.lines["typo"] = "typo read:PaxosKV/*"
 	delete(n.lines, "a-read")
 	n.save()
 	_, err := io.ReadAll(watch.Body)
 	require.NoError(t, err, "the stream ends")
+	expect.Eventually(t, "the invalid line is logged", func() bool { return n.logged("access file is invalid") == 1 })
 	require.Equal(t, 401, n.code("a-read", "GET /v1/kv?prefix=a/"))
 	require.Equal(t, 201, n.code("a-write", "PUT /v1/kv/a/k"))
 	require.Zero(t, n.logged(n.secrets["a-read"]))

@@ -5,19 +5,18 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
-	"fmt"
-	"net"
 	"net/http"
 	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/serve/access"
+	"github.com/paxoskv/paxoskv/internal/serve/web/page"
 )
 
 // guard returns h for the requests that the listener admits and that are authenticated. It passes
 // their client in the context, and cancels that when the client's token is revoked.
 func (s *Server) guard(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		by := identify(r, s.tokens, s.access.WriteToken)
+		by := identify(r, s.tokens, s.access)
 		ctx := context.WithValue(r.Context(), clientKey{}, by)
 		if by.token != nil {
 			var cancel context.CancelCauseFunc
@@ -36,22 +35,17 @@ func (s *Server) guard(h http.Handler) http.Handler {
 	})
 }
 
-// authenticate applies the rules that Access describes.
+// authenticate rejects a client without credentials if the server is private. On other servers, the
+// handler keeps keys and values from such a client.
 func (s *Server) authenticate(r *http.Request, by client) error {
-	switch secret := secretOf(r); {
-	case by.Name != otherClient, isToken(secret, s.access.Token):
-	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0, s.access.takesTokens() && isHealthProbe(r):
-	case s.access.takesTokens():
-		if secret != "" { // a browser first sends none
-			logRejection(s.logger, &s.rejections, r, "unknown", errUnknownToken)
-		}
-		return errNoToken
-	case !s.loopback:
-		return fmt.Errorf("%w: a client certificate is required", errNoRight)
-	case !isLiteralHost(r.Host) && r.TLS == nil: // a browser checks the name of a certificate
-		return fmt.Errorf("%w: without an access token, the Host header must be localhost or an IP address", errNoRight)
+	isLinkedFile := s.access.PageToken != "" && page.HasFile(r.URL.Path)
+	if by.token != nil || by.readsAll || !s.isPrivate() || isHealthProbe(r) || isLinkedFile {
+		return nil
 	}
-	return nil
+	if secretOf(r) != "" { // a browser first sends none
+		logRejection(s.logger, &s.rejections, r, "unknown", errUnknownToken)
+	}
+	return errNoToken
 }
 
 var errUnknownToken = errors.New("the access token is wrong, or was revoked")
@@ -71,14 +65,4 @@ func isToken(sent, token string) bool {
 // because orchestrators and load balancers often cannot send one.
 func isHealthProbe(r *http.Request) bool {
 	return withoutCacheBusters(r.URL.RawQuery) == "" && (r.URL.Path == "/livez" || r.URL.Path == "/readyz")
-}
-
-// isLiteralHost reports whether a Host header is an IP address, localhost or empty. Any other name
-// may be a DNS rebinding attack through the user's browser. An empty header is safe: HTTP/1.0
-// allows it, but browsers always send one.
-func isLiteralHost(host string) bool {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	return host == "" || strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")) != nil
 }

@@ -21,20 +21,27 @@ type client struct {
 	budget.Client
 	// token is nil unless the request has a token of the access file.
 	token *access.Token
+	// readsAll reports that the client has other credentials, which allow it to read all keys.
+	readsAll bool
 }
 
 // clientKey is the context key of the client that a Server has identified.
 type clientKey struct{}
 
 // identify returns the client of a request. tokens may be nil.
-func identify(r *http.Request, tokens *access.File, writeToken string) client {
-	c := client{Client: anonymous(tokens), token: tokens.Find(secretOf(r))}
-	switch {
-	case c.token != nil:
+func identify(r *http.Request, tokens *access.File, a Access) client {
+	secret := secretOf(r)
+	c := client{Client: anonymous(tokens), token: tokens.Find(secret)}
+	if c.token != nil {
 		c.Name = c.token.Name
-	case isToken(bearerToken(r), writeToken):
+		return c
+	}
+	if isToken(bearerToken(r), a.WriteToken) {
 		c.Name = writeClient
 	}
+	// On a program's own server, a certificate may be from any CA.
+	hasCertificate := a.TLS != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	c.readsAll = hasCertificate || isToken(secret, a.Token) || isToken(secret, a.WriteToken) || isToken(secret, a.PageToken)
 	return c
 }
 
@@ -43,12 +50,23 @@ func anonymous(tokens *access.File) budget.Client {
 	return budget.Client{Name: otherClient, Clients: tokens.Names() + len([]string{writeClient, otherClient})}
 }
 
-// clientOf returns the client of a request, which need not have passed a Server.
-func (s *service) clientOf(r *http.Request) budget.Client {
+// senderOf returns the client of a request, which need not have passed a Server.
+func (s *service) senderOf(r *http.Request) client {
 	if c, ok := r.Context().Value(clientKey{}).(client); ok {
-		return c.Client
+		return c
 	}
-	return identify(r, nil, s.writeToken).Client
+	c := identify(r, nil, Access{WriteToken: s.writeToken})
+	c.readsAll = c.readsAll || s.hasOwnAuthentication
+	return c
+}
+
+// clientOf returns the client of a request as the budgets count it.
+func (s *service) clientOf(r *http.Request) budget.Client { return s.senderOf(r).Client }
+
+// may reports whether the client has a right. For a write, service.writer has checked a client that
+// has no token of the access file.
+func (c client) may(needed access.Right) bool {
+	return c.readsAll || c.token != nil && c.token.Rights.Allow(needed)
 }
 
 // tokenOf returns the token of the access file with which a request was authenticated, or nil.

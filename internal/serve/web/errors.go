@@ -42,6 +42,7 @@ var failures = []struct {
 	{status.ErrInvalidValue, http.StatusBadRequest, "invalid_value"},
 	{errUnauthorized, http.StatusUnauthorized, "unauthorized"},
 	{errNoToken, http.StatusUnauthorized, "unauthorized"},
+	{errNeedsToken, http.StatusUnauthorized, "unauthorized"},
 	{access.ErrRevoked, http.StatusUnauthorized, "unauthorized"},
 	{errNoRight, http.StatusForbidden, "forbidden"},
 	{errFromBrowser, http.StatusForbidden, "forbidden"},

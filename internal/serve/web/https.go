@@ -22,7 +22,7 @@ func (s *Server) setUpTLS() error {
 			return fmt.Errorf("%w: %w", dist.ErrOptions, err)
 		}
 		demand := tls.RequireAndVerifyClientCert
-		if s.access.takesTokens() || s.loopback {
+		if s.isPrivate() || s.access.PageToken != "" || s.loopback {
 			demand = tls.VerifyClientCertIfGiven
 		}
 		s.server.TLSConfig = serverTLS(s.access.TLS, demand)

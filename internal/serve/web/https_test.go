@@ -28,9 +28,7 @@ func trusting(ca certs.CA, own ...tls.Certificate) *http.Client {
 func TestOwnCertificateEncryptsEveryAddressAndIsReloaded(t *testing.T) {
 	first, second := certs.New(t), certs.New(t)
 	dir := first.Issue(t.TempDir(), first)
-	_, err := web.Listen(":0", web.Access{Certificate: keyPairIn(dir)})
-	require.ErrorIs(t, err, web.ErrUnprotected, "it authenticates no client")
-	_, err = web.Listen("localhost:0", web.Access{Certificate: keyPairIn(t.TempDir())})
+	_, err := web.Listen("localhost:0", web.Access{Certificate: keyPairIn(t.TempDir())})
 	require.ErrorIs(t, err, os.ErrNotExist)
 
 	public := listen(t, ":0", web.Access{Certificate: keyPairIn(dir), Token: "t0ken"})
@@ -65,5 +63,5 @@ func TestOwnCertificateLeavesClientCertificatesToTheClustersCA(t *testing.T) {
 		require.Error(t, err)
 	}
 	url = listen(t, "127.0.0.1:0", web.Access{TLS: cluster, Certificate: own})
-	require.Equal(t, http.StatusOK, read(t, trusting(public), url, plainly), "loopback needs no credentials")
+	require.Equal(t, http.StatusOK, read(t, trusting(public), url, plainly), "on loopback, only keys need credentials")
 }

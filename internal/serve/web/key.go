@@ -19,6 +19,7 @@ type keyState struct {
 	Key    string `json:"key"`
 	Found  bool   `json:"found"`
 	// Stale reports that there is no quorum, and that the value is the last one this node learned.
+	// Only a request with the parameter stale gets such a value.
 	Stale   bool     `json:"stale"`
 	Value   string   `json:"value"`
 	Text    *string  `json:"text,omitempty"`
@@ -39,7 +40,7 @@ type vote struct {
 }
 
 func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
-	key, isRaw, b := p.term("key"), p.flag("raw"), p.bucket()
+	key, isRaw, acceptsStale, b := p.term("key"), p.flag("raw"), p.flag("stale"), p.bucket()
 	c, err := readCondition(r)
 	if err = cmp.Or(p.err, err); err != nil {
 		return err
@@ -51,7 +52,7 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 	ctx, cancel := context.WithTimeout(r.Context(), defaultTimeout)
 	defer cancel()
 	if isRaw {
-		a, err := bucket.ReadUnlessIsolated(ctx, b, bucket.Query{Key: key})
+		a, err := bucket.ReadUnlessIsolated(ctx, b, bucket.Query{Key: key, Stale: acceptsStale})
 		if err != nil {
 			return err
 		}
@@ -63,6 +64,8 @@ func serveKey(w http.ResponseWriter, r *http.Request, p *params) error {
 	switch {
 	case err != nil:
 		return err
+	case state.Stale && !acceptsStale:
+		return fmt.Errorf("%w: the value may have changed; retry, use another node, or add the parameter stale", status.ErrNoQuorum)
 	case state.Stale && c != bucket.Condition{}:
 		return fmt.Errorf("%w: cannot evaluate the precondition; retry, or use another node", status.ErrNoQuorum)
 	}

@@ -50,7 +50,7 @@ func TestReadWaitsWhileMembersMerge(t *testing.T) {
 			store, resume := pausedResize(t)
 			codes := make(chan int, 1)
 			go func() {
-				code, _ := site{t, web.Handler(store, web.Options{})}.get(path)
+				code, _ := site{t, web.Handler(store, web.Options{OwnAuthentication: true})}.get(path)
 				codes <- code
 			}()
 			expect.Eventually(t, "the read", func() bool { return store.Driver.Stats.Gets.Load() > 0 })

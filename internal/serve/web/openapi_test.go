@@ -230,7 +230,7 @@ func TestOpenAPIDescribesRoutesAndReasons(t *testing.T) {
 			w := httptest.NewRecorder()
 			a.ServeHTTP(w, newRequest(line+"?unknown", nil, "Authorization:"))
 			require.Equal(t, operation != nil, w.Code == http.StatusBadRequest || w.Code == http.StatusUnauthorized, line)
-			require.Equal(t, operation["security"] != nil, w.Code == http.StatusUnauthorized, line)
+			require.Equal(t, strings.Contains(fmt.Sprint(operation["security"]), "write"), w.Code == http.StatusUnauthorized, line)
 			if operation["parameters"] == nil {
 				continue
 			}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
-	"github.com/paxoskv/paxoskv/internal/serve/access"
 	"github.com/paxoskv/paxoskv/internal/serve/report"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// viewerRights is what the status page may show. Both fields are empty if that is everything.
+// viewerRights is what the status page may show to a token of the access file. Both fields are
+// empty if the page may request /live.
 type viewerRights struct {
 	Token  string        `json:"token"`
 	Scopes []viewerScope `json:"scopes"`
@@ -29,7 +29,7 @@ type viewerScope struct {
 
 func serveRights(w http.ResponseWriter, r *http.Request) {
 	var rights viewerRights
-	if t := tokenOf(r); t != nil && !t.Rights.Allow(access.Right{Level: access.Read}) {
+	if t := tokenOf(r); t != nil && !t.Rights.Allow(readAll) {
 		rights.Token = t.Name
 		for _, right := range t.Rights {
 			if scope := viewerScope(right.Scope); !slices.Contains(rights.Scopes, scope) {

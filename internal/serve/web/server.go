@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -25,13 +24,18 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
-// Access configures authentication. The zero value allows loopback clients only.
+// Access configures authentication. Keys and values always need a token or a client certificate.
+// With the zero value, a Server serves only the probes, the metrics and the state of the cluster.
 type Access struct {
 	// Token, if set, authenticates clients that send it as a bearer token or as the basic-auth
 	// password of any user. Other clients may request only /livez and /readyz.
 	Token string
-	// WriteToken is that of the handler's Options. As a bearer token it also authenticates reads.
+	// WriteToken is that of the handler's Options, and also authenticates reads. Beyond loopback it
+	// restricts other clients as Token does.
 	WriteToken string
+	// PageToken, if set, is a further read token, for a link to the status page. It restricts no
+	// other client. The page's files then need no token, because a script sends this one.
+	PageToken string
 	// File, if set, is the path of an access file. Clients without credentials may then request
 	// only /livez and /readyz.
 	File string
@@ -44,8 +48,10 @@ type Access struct {
 	Plaintext bool
 }
 
-// ErrUnprotected is returned for a non-loopback address with neither a token nor the cluster's TLS.
-var ErrUnprotected = errors.New("other machines can reach this address: set a token or an access file, enable TLS for the cluster, or listen on localhost")
+// ErrUnencrypted is returned for an address beyond loopback with neither TLS nor Plaintext.
+var ErrUnencrypted = errors.New("other machines can reach this address, and the network could read the tokens and values: " +
+	"pass --http-tls-cert and --http-tls-key (paxoskv.HTTPCertificate) or enable TLS for the cluster, " +
+	"or pass --plaintext (paxoskv.Plaintext) if the network is trusted")
 
 // Server serves a Handler on one address. A nil Server does nothing.
 type Server struct {
@@ -94,15 +100,12 @@ func Listen(addr string, a Access) (*Server, error) {
 	}
 	s := &Server{listener: l, access: a, loopback: l.Addr().(*net.TCPAddr).IP.IsLoopback(), tokens: tokens,
 		refuse: WriteError, runs: func(string) bool { return true }}
-	if !s.loopback {
-		s.access.Token = cmp.Or(a.Token, a.WriteToken) // without a read token, the write token protects reads
-	}
 	if s.loopback && a.Certificate == (KeyPair{}) {
 		s.access.TLS, s.ignoresTLS = nil, a.TLS != nil
 	}
 	err = s.setUpTLS()
-	if !s.loopback && !s.access.takesTokens() && a.TLS == nil {
-		err = ErrUnprotected
+	if err == nil && !s.loopback && !s.isEncrypted() && !a.Plaintext {
+		err = ErrUnencrypted
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve HTTP at %s: %w", addr, err), l.Close())
@@ -134,8 +137,11 @@ func (a Access) loadFile() (*access.File, error) {
 	return access.Load(a.File)
 }
 
-// takesTokens reports whether a read needs a token, unless the client has a certificate.
-func (a Access) takesTokens() bool { return a.Token != "" || a.File != "" }
+// isPrivate reports whether the metrics and the state of the cluster need a token, unless the
+// client has a certificate.
+func (s *Server) isPrivate() bool {
+	return s.access.Token != "" || s.access.File != "" || s.access.WriteToken != "" && !s.loopback
+}
 
 // trimTokens trims and checks the tokens. A token file often ends with a newline, which a header
 // cannot carry.

@@ -48,16 +48,20 @@ func read(t *testing.T, c *http.Client, url string, change func(*http.Request)) 
 
 func plainly(*http.Request) {}
 
-func TestPublicAddressRequiresAuthentication(t *testing.T) {
-	_, err := web.Listen(":0", web.Access{})
-	require.ErrorIs(t, err, web.ErrUnprotected)
+func TestPublicAddressRequiresTLSOrPlaintext(t *testing.T) {
+	for _, a := range []web.Access{{}, {Token: "t0ken"}} {
+		_, err := web.Listen(":0", a)
+		require.ErrorIs(t, err, web.ErrUnencrypted)
+		require.Regexp(t, "--http-tls-cert.*--plaintext", err.Error())
+	}
+	require.Equal(t, http.StatusOK, read(t, http.DefaultClient, listen(t, ":0", web.Access{Plaintext: true}), plainly))
 }
 
 func TestTokenIsRequiredWhenSet(t *testing.T) {
 	_, err := web.Listen("localhost:0", web.Access{Token: "\n"})
 	require.ErrorContains(t, err, "the token is blank")
 	for addr, token := range map[string]string{":0": "t0ken", "localhost:0": "t0ken\r\n"} {
-		url := listen(t, addr, web.Access{Token: token})
+		url := listen(t, addr, web.Access{Token: token, Plaintext: true})
 		for _, c := range []struct {
 			change func(*http.Request)
 			status int
@@ -83,23 +87,6 @@ func TestHealthProbesNeedNoToken(t *testing.T) {
 	} {
 		require.Equal(t, status, read(t, http.DefaultClient, url+path, plainly), path)
 	}
-}
-
-// This blocks DNS rebinding. HTTP/1.0 health checks send no Host header and are accepted.
-func TestForeignHostHeaderIsRejected(t *testing.T) {
-	url := listen(t, "localhost:0", web.Access{})
-	require.Equal(t, http.StatusOK, read(t, http.DefaultClient, url, plainly))
-	for host, status := range map[string]int{"localhost:80": http.StatusOK, "LocalHost": http.StatusOK, "evil.example": http.StatusForbidden} {
-		require.Equal(t, status, read(t, http.DefaultClient, url, func(r *http.Request) { r.Host = host }), host)
-	}
-	c, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-	require.NoError(t, err)
-	defer c.Close()
-	_, err = io.WriteString(c, "GET /readyz HTTP/1.0\r\n\r\n")
-	require.NoError(t, err)
-	a, err := http.ReadResponse(bufio.NewReader(c), nil)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, a.StatusCode)
 }
 
 // Load balancers check the port constantly. Real handshake failures are still logged.

@@ -275,6 +275,12 @@ func TestTextRoutesFailWithoutQuorum(t *testing.T) {
 	require.Equal(t, "1", a.expect(200, "GET /v1/kv/k?stale", "").Body.String())
 	a.expect(503, "GET /v1/kv/k", "")
 	a.expect(503, "GET /v1/kv/none?stale", "")
+	const termURL = "GET /v1/key?key=%3C%3C%22k%22%3E%3E"
+	require.Equal(t, "1", a.expect(200, termURL+"&raw&stale", "").Body.String())
+	for _, line := range []string{termURL, termURL + "&raw", "GET /v1/kv?timeout=20ms", "GET /v1/kv?count&timeout=20ms",
+		"GET /v1/sessions?timeout=20ms"} {
+		a.expect(503, line, "")
+	}
 	for _, line := range []string{"PUT /v1/kv/k?", "DELETE /v1/kv/k?", "DELETE /v1/kv?prefix=k&", "POST /v1/sessions?ttl=1h&",
 		"POST /v1/sessions/ID/renew?", "DELETE /v1/sessions/ID?", "POST /v1/locks/l?session=ID&wait=50s&", "DELETE /v1/locks/l?session=ID&"} {
 		a.expect(503, strings.Replace(line, "ID", id, 1)+"timeout=20ms", "")

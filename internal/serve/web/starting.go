@@ -49,7 +49,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
 // awaitStart reports whether Serve is called within shortStart, and otherwise responds. /livez does
 // not wait, because it passes either way.
 func (s *Server) awaitStart(w http.ResponseWriter, r *http.Request) bool {
-	release, err := s.listener.Admit(w, r, identify(r, s.tokens, s.access.WriteToken).Client)
+	release, err := s.listener.Admit(w, r, identify(r, s.tokens, s.access).Client)
 	defer release()
 	if err == nil && r.URL.Path != "/livez" { // the error would be a 503 too
 		<-s.starting.Done()

@@ -13,7 +13,7 @@ const maxViewers = 128
 // only what /rights allows.
 func (s *service) servePage(m router) {
 	h := page.Handler(s.store)
-	m.Handle("GET /live", s.showingKeys(s.viewing(accepting(h))))
+	m.Handle("GET /live", s.describingCluster(s.viewing(accepting(h)), s.viewing(accepting(page.StateWithoutKeys(s.store)))))
 	m.Handle("GET /key", s.showingKeys(accepting(s.lookingUp(h), "term")))
 	m.Handle("GET /rights", accepting(http.HandlerFunc(serveRights)))
 	m.Handle("GET /list", s.route(servePageList, "bucket", "prefix", "term", "after"))

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/serve/web"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
@@ -179,9 +180,10 @@ func TestTextWatchNeedsOnlyReadAccess(t *testing.T) {
 	a, b := newSingleAPI(t, driver.Limits{})
 	first := a.expect(201, "PUT /v1/kv/p/a", "two\nlines").fields
 	first["event"], first["value"] = "chosen", "two\nlines"
+	reader := api{t, web.Handler(b.Store(), web.Options{OwnAuthentication: true})}
 	var watches []*events
 	for _, target := range []string{"kv/p/a?watch", "kv?prefix=p/&watch", "kv?watch", "events?key=p/a", "events?prefix=p/", "events"} {
-		w := a.stream("GET /v1/"+target, "TextEvent", "Authorization:", "Origin: http://localhost")
+		w := reader.stream("GET /v1/"+target, "TextEvent", "Authorization:", "Origin: http://localhost")
 		require.Equal(t, first, w.expect("chosen"))
 		w.expect("current")
 		watches = append(watches, w)

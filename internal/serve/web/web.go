@@ -4,10 +4,10 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/internal/serve/access"
 	"github.com/paxoskv/paxoskv/internal/serve/web/health"
 	"github.com/paxoskv/paxoskv/internal/serve/web/metrics"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
@@ -20,8 +20,10 @@ type Options struct {
 	// package, because it also registers them with http.DefaultServeMux.
 	Profiles http.Handler
 	// WriteToken, unless it is blank, enables writes and /v1/watch for clients that send it as a
-	// bearer token.
+	// bearer token. They may also read.
 	WriteToken string
+	// OwnAuthentication lets every client read, because the caller has authenticated it.
+	OwnAuthentication bool
 }
 
 // service is the state that the routes of a Handler share.
@@ -30,14 +32,17 @@ type service struct {
 	mux http.ServeMux
 	// writeToken is empty if only tokens of the access file may write.
 	writeToken string
-	rejections logLimit
+	// hasOwnAuthentication is Options.OwnAuthentication.
+	hasOwnAuthentication bool
+	rejections           logLimit
 }
 
-// Handler returns the HTTP handler of a store. It does not authenticate reads: Server does.
+// Handler returns the HTTP handler of a store. It serves keys and values only to clients that have
+// the write token, or that a Server or the caller has authenticated.
 func Handler(store *bucket.Store, o Options) http.Handler { return newService(store, o) }
 
 func newService(store *bucket.Store, o Options) *service {
-	s := &service{resources: resourcesOf(store), writeToken: strings.TrimSpace(o.WriteToken)}
+	s := &service{resources: resourcesOf(store), writeToken: strings.TrimSpace(o.WriteToken), hasOwnAuthentication: o.OwnAuthentication}
 	s.serveAll(s, o)
 	s.mux.Handle(anyRequest, endpoint(s.serveUnrouted))
 	return s
@@ -84,7 +89,7 @@ func (s *service) metricsHandler() http.Handler {
 	source.ShowsKeys = true
 	withKeys := metrics.Handler(source)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if t := tokenOf(r); t != nil && !t.Rights.Allow(access.Right{Level: access.Read}) {
+		if !s.senderOf(r).may(readAll) {
 			withoutKeys.ServeHTTP(w, r)
 			return
 		}
@@ -101,7 +106,9 @@ func (s *service) serveProfiles(all router, profiles http.Handler) {
 	m := http.NewServeMux()
 	all.Handle("GET /debug/pprof/", s.showingKeys(m))
 	m.Handle("GET /debug/pprof/", accepting(s.reporting(profiles), "debug", "gc", "seconds"))
-	m.Handle("GET /debug/pprof/cmdline", accepting(profiles))
+	m.Handle("GET /debug/pprof/cmdline", endpoint(func(_ http.ResponseWriter, r *http.Request) error {
+		return fmt.Errorf("%w %q: the command line can contain secrets", errUnknownRoute, r.URL.Path)
+	}))
 	m.Handle("GET /debug/pprof/profile", accepting(profiles, "debug", "seconds"))
 	m.Handle("GET /debug/pprof/symbol", s.reporting(profiles)) // its query is a list of addresses
 	m.Handle("GET /debug/pprof/trace", accepting(profiles, "debug", "seconds"))

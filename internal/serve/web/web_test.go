@@ -30,7 +30,7 @@ type site struct {
 }
 
 func serve(t testing.TB, n node.Node) site {
-	return site{t, web.Handler(bucket.Any(n.Name()), web.Options{})}
+	return site{t, web.Handler(bucket.Any(n.Name()), web.Options{OwnAuthentication: true})}
 }
 
 // get returns the status and the body of a response.
@@ -111,11 +111,15 @@ func TestMetricsPassLintAndRegister(t *testing.T) {
 
 func TestPprofIsOptIn(t *testing.T) {
 	n := apptest.Store(t)
-	code, _ := serve(t, n).get("/debug/pprof/cmdline")
+	code, _ := serve(t, n).get("/debug/pprof/heap")
 	require.Equal(t, http.StatusNotFound, code)
-	profiled := site{t, web.Handler(bucket.Any(n.Name()), web.Options{Profiles: http.DefaultServeMux})}
-	code, _ = profiled.get("/debug/pprof/cmdline")
+	profiled := site{t, web.Handler(bucket.Any(n.Name()), web.Options{Profiles: http.DefaultServeMux, OwnAuthentication: true})}
+	code, _ = profiled.get("/debug/pprof/heap")
 	require.Equal(t, http.StatusOK, code)
+	for _, path := range []string{"/debug/pprof/cmdline", "/debug/pprof/%63mdline", "/debug/pprof%2Fcmdline"} {
+		code, _ = profiled.get(path)
+		require.Equal(t, http.StatusNotFound, code, path)
+	}
 	code, _ = profiled.get("/debug/vars")
 	require.Equal(t, http.StatusNotFound, code, "the other routes of the default mux")
 }

@@ -244,7 +244,6 @@ func TestOnlyTheWriteTokenAsBearerWrites(t *testing.T) {
 				func(r *http.Request) { r.SetBasicAuth("", "r3ad") }, func(r *http.Request) { r.SetBasicAuth("", writeToken) }} {
 				require.Equal(t, 401, send(line, credential), line)
 			}
-			require.Contains(t, []int{401, 403}, send(line, func(r *http.Request) { r.Host = "rebound.example" }), line)
 			require.Equal(t, 403, send(line, func(r *http.Request) { bearer(writeToken)(r); r.Header.Set("Origin", s.URL()) }), line)
 		}
 		require.Equal(t, 405, send("OPTIONS /v1/key?key=k", bearer(readToken)), "a preflight request fails")
@@ -259,8 +258,8 @@ func TestWriteTokenIsCheckedAtStart(t *testing.T) {
 	require.ErrorContains(t, err, "every reader could write")
 	_, err = web.Listen("localhost:0", web.Access{WriteToken: "\n"})
 	require.ErrorContains(t, err, "write token is blank")
-	url := listen(t, ":0", web.Access{WriteToken: writeToken})
-	require.Equal(t, 401, read(t, http.DefaultClient, url, plainly), "on a public address it protects reads too")
+	url := listen(t, ":0", web.Access{WriteToken: writeToken, Plaintext: true})
+	require.Equal(t, 401, read(t, http.DefaultClient, url, plainly), "on a public address it protects every route")
 }
 
 func TestConcurrentWritersLoseNoUpdate(t *testing.T) {
@@ -315,8 +314,9 @@ func TestIndeterminateDiffersFromNoQuorum(t *testing.T) {
 	net.Cut(buckets[0], buckets[1], true)
 	net.Cut(buckets[0], buckets[2], true)
 	const url = " /v1/key?bucket=B&key=k"
-	expect.Eventually(t, "the loss of the quorum", func() bool { return a.send(newRequest("GET"+url, nil)).fields["stale"] == true })
-	require.Empty(t, a.expect(200, "GET"+url, "").etag)
-	a.expect(503, "GET"+url, "", "If-None-Match:"+etag)
+	expect.Eventually(t, "the loss of the quorum", func() bool { return a.send(newRequest("GET"+url+"&stale", nil)).fields["stale"] == true })
+	require.Empty(t, a.expect(200, "GET"+url+"&stale", "").etag)
+	require.Equal(t, "no_quorum", a.expect(503, "GET"+url, "").fields["reason"])
+	a.expect(503, "GET"+url+"&stale", "", "If-None-Match:"+etag)
 	require.Equal(t, "no_quorum", a.expect(503, "PUT /v1/key?bucket=B&key=new&timeout=20ms", "1", create).fields["reason"])
 }

@@ -16,8 +16,8 @@ const pushInterval = 250 * time.Millisecond
 
 // serveEvents streams server-sent events. A "state" event has the cluster state: all fields at
 // first, then the changed ones about once a second. A "keys" event has the keys that were chosen or
-// erased.
-func (p *page) serveEvents(w http.ResponseWriter, r *http.Request) {
+// erased, and is sent only if showsKeys is set.
+func (p *page) serveEvents(w http.ResponseWriter, r *http.Request, showsKeys bool) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // disables buffering in proxies
@@ -25,8 +25,12 @@ func (p *page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	tick := time.NewTicker(pushInterval)
 	defer tick.Stop()
 	for first := true; v.err == nil; first = false {
-		v.sendState(p.currentState())
-		v.sendKeys(p, first)
+		if all, withoutKeys := p.currentState(); showsKeys {
+			v.sendState(all)
+			v.sendKeys(p, first)
+		} else {
+			v.sendState(withoutKeys)
+		}
 		select {
 		case <-r.Context().Done():
 			return

@@ -38,6 +38,12 @@ func Handler(s *bucket.Store) http.Handler {
 	return p
 }
 
+// StateWithoutKeys returns the handler of /live for a viewer that may read no keys.
+func StateWithoutKeys(s *bucket.Store) http.Handler {
+	p := pageOf(s)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serveEvents(w, r, false) })
+}
+
 // Record starts the history of a store's page before the first request for it. Until Handler is
 // called, that costs a copy of a few counters per columnInterval. The store may still be starting.
 func Record(s *bucket.Store) { pageOf(s) }
@@ -83,7 +89,7 @@ func newPage(s *bucket.Store) *page {
 		panic(err) // unreachable: the path is a valid constant
 	}
 	p.mux.Handle("GET /", http.FileServerFS(files))
-	p.mux.HandleFunc("GET /live", p.serveEvents)
+	p.mux.HandleFunc("GET /live", func(w http.ResponseWriter, r *http.Request) { p.serveEvents(w, r, true) })
 	p.mux.HandleFunc("GET /key", p.serveKey)
 	return p
 }

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"regexp"
 	"sync"
 	"time"
@@ -15,21 +16,22 @@ import (
 // state caches the cluster state for all viewers. It is recomputed about once a second while the
 // page is open.
 type state struct {
-	mu     sync.Mutex
-	at     time.Time
-	fields map[string]json.RawMessage
+	mu sync.Mutex
+	at time.Time
+	// fields is for the viewers that may read all keys, and keyless for those without a token.
+	fields, keyless map[string]json.RawMessage
 	// changed is closed when a connection or the quorum changes, which invalidates the cache.
 	changed  <-chan struct{}
 	findings findingDebouncer
 }
 
 // currentState returns the JSON-encoded fields of the state, and recomputes them if they are stale.
-func (p *page) currentState() map[string]json.RawMessage {
+func (p *page) currentState() (all, withoutKeys map[string]json.RawMessage) {
 	s := &p.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.due() {
-		return s.fields
+		return s.fields, s.keyless
 	}
 	s.changed = p.store.Driver.Changed()
 	self := report.Of(p.store)
@@ -48,16 +50,18 @@ func (p *page) currentState() map[string]json.RawMessage {
 	v.addKinds(entities, p.activity.current(now), doctor.DiagnoseWork(facts))
 	v.Singletons, v.MoreSingletons = append([]status.Singleton{}, entities.Singletons...), entities.MoreSingletons
 	v.Marks = p.poller.recentMarks()
-	s.fields, s.at = fieldsOf(v), now
+	s.fields, s.keyless, s.at = fieldsOf(v), fieldsOf(v.withoutKeys()), now
+	charts := map[string]json.RawMessage{"bounds": encode(bounds())}
 	for _, f := range p.load.view(now) {
 		if f.name == "syncs" && !self.Disk {
 			continue
 		}
-		s.fields[f.name] = encode(f)
-		s.fields[f.name+"Past"] = encode(f.past)
+		charts[f.name] = encode(f)
+		charts[f.name+"Past"] = encode(f.past)
 	}
-	s.fields["bounds"] = encode(bounds())
-	return s.fields
+	maps.Copy(s.fields, charts)
+	maps.Copy(s.keyless, charts)
+	return s.fields, s.keyless
 }
 
 func (s *state) due() bool {

@@ -37,6 +37,8 @@ type view struct {
 	// Counting reports that Buckets has no counts yet, because the first census is running.
 	Counting bool          `json:"counting"`
 	Usage    status.Census `json:"usage"`
+	// NeedsToken reports that this is the result of withoutKeys.
+	NeedsToken bool `json:"needsToken"`
 }
 
 // node is the displayed state of one store node.

@@ -1,6 +1,7 @@
 // The list of keys by prefix. It is read on request, and does not follow changes.
 
 import {$, h, put, text, changed} from './dom.js';
+import {request} from './token.js';
 import {number, datum} from './words.js';
 import {share} from './lookup.js';
 
@@ -14,7 +15,7 @@ async function load(after) {
   $('further').hidden = true;
   let page;
   try {
-    const response = await fetch('list?' + new URLSearchParams({...query, after}));
+    const response = await request('list?' + new URLSearchParams({...query, after}));
     page = response.status === 401 ? {error: 'The token is no longer valid. Reload the page.'} : await response.json();
   } catch {
     page = {error: 'The node did not respond. Try again.'};

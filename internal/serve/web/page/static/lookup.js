@@ -1,6 +1,7 @@
 // Key lookup: shows a key's value and each member's record of it.
 
 import {$, h, put} from './dom.js';
+import {request} from './token.js';
 import {brief, spelled, parts, datum} from './words.js';
 
 let term = ''; // the displayed key
@@ -11,7 +12,7 @@ export async function look(key) {
   term = key;
   let held;
   try {
-    const response = await fetch('key?term=' + encodeURIComponent(key));
+    const response = await request('key?term=' + encodeURIComponent(key));
     held = await response.json(); // a refusal has the field error too
     if (!response.ok && !held.error) throw new Error(response.statusText);
   } catch {

@@ -1,6 +1,8 @@
 // Entry point of the status page: receives the node's events and renders them.
 
 import {$, h, put, text, changed} from './dom.js';
+import {request, drawLogin} from './token.js';
+import {follow} from './live.js';
 import {number, clock, brief, sentence, setClock, setNames} from './words.js';
 import {drawNodes} from './nodes.js';
 import {drawKinds} from './kinds.js';
@@ -91,6 +93,7 @@ function draw() {
   document.title = (silent ? '? ' : `${voting}/${now.size} `) + brief(now.self) + ' PaxosKV';
   const list = summary(now, voting, silent);
   if (changed('findings', list)) put('findings', list.slice(0, most).map(finding), rest(list.length - most));
+  drawLogin(now);
   drawNodes(now);
   drawKinds(now);
   drawSingletons(now);
@@ -100,29 +103,24 @@ function draw() {
   drawLoad(now);
   drawBuckets(now);
   offerBuckets(now);
-  if (changed('states', now.nodes.map(n => [n.name, n.state]))) again();
+  if (changed('states', now.nodes.map(n => [n.name, n.state])) && !now.needsToken) again();
 }
 
-function onState(event) {
+function onState(fields) {
   const first = !now;
   lastStateAt = Date.now();
-  now = {...now, ...JSON.parse(event.data)};
+  now = {...now, ...fields};
   setClock(now.now);
   setNames(now.names);
   draw();
-  if (first) lookAtAddress();
+  if (first && !now.needsToken) lookAtAddress();
 }
 
-// EventSource reconnects automatically, except after an error response from the node or a proxy.
-// The timer below covers that case.
-let source;
 function connect() {
-  let fresh = true;
-  source = new EventSource('live');
-  source.addEventListener('open', () => { fresh = true });
-  source.addEventListener('state', onState);
-  source.addEventListener('keys', event => {
-    take(JSON.parse(event.data), fresh);
+  let fresh; // whether the stream has yet to send keys
+  follow(() => { fresh = true }, (name, data) => {
+    if (name === 'state') return onState(data);
+    take(data, fresh);
     fresh = false;
   });
 }
@@ -131,14 +129,13 @@ function connect() {
 async function start() {
   let rights;
   try {
-    rights = await (await fetch('rights')).json();
+    rights = await (await request('rights')).json();
   } catch {
     return setTimeout(start, 1e3);
   }
   if (rights.token) return showOnlyKeys(rights);
   connect();
   setInterval(() => {
-    if (source.readyState === EventSource.CLOSED) connect();
     draw();
     flow();
   }, 1e3);
