@@ -70,6 +70,6 @@ var exactlyOnce = []fault{
 		one("internal/entities/hosting/groupcommit.go", "	g.writes.Append(r.share.writes)\n", ""),
 		ofEntities("TestDuplicatesWaitForTheCommitOfTheOriginal"), "a duplicate has run beside its original"},
 	{"a restore that puts messages into a used cluster",
-		one("cmd/node/internal/restore/messages.go", `r.messages.use == "" || r.ForceMessages`, "true"),
-		check{pkg: "../cmd/node/internal/restore", test: "^TestMessagesAreWithheldFromUsedCluster$"}, "a message was put into a used cluster"},
+		one("cmd/node/internal/restore/messages.go", `plan.use != "" && plan.missing.HasMessagesOrReceipts()`, "false"),
+		check{pkg: "../cmd/node/internal/restore", test: "^TestRestoreIntoUsedClusterIsRefusedBeforeAnyPut$"}, "Error Trace"},
 }
