@@ -42,7 +42,7 @@ func TestOnlyAQuorumReportsAbsence(t *testing.T) {
 func TestNodeBeforeBootstrapReportsNoAbsence(t *testing.T) {
 	t.Parallel()
 	parts.Long(t) // the listing waits for a quorum
-	n := apptest.Node(t, app.New(app.Options{Size: 3}))
+	n := apptest.Node(t, app.New(app.Options{Size: 3, InMemory: true}))
 	for _, path := range []string{"/v1/key?key=k", "/v1/keys"} {
 		code, body := serve(t, n).get(path)
 		require.Equal(t, 503, code, body)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/serve/report"
+	"github.com/paxoskv/paxoskv/internal/serve/web/health"
 )
 
 // openapi is the OpenAPI description of the JSON API. A test validates real responses against it.
@@ -89,8 +90,11 @@ func statusBody(r status.Report) status.Report {
 	return r
 }
 
-// statusWithoutKeys is statusBody without the only field that has parts of keys.
+// statusWithoutKeys is statusBody without the fields that can have parts of keys.
 func statusWithoutKeys(r status.Report) status.Report {
 	r.Usage.Prefixes = nil
+	if r.Failed != "" {
+		r.Failed = health.HiddenCause
+	}
 	return statusBody(r)
 }

@@ -63,6 +63,9 @@ func (s *service) senderOf(r *http.Request) client {
 // clientOf returns the client of a request as the budgets count it.
 func (s *service) clientOf(r *http.Request) budget.Client { return s.senderOf(r).Client }
 
+// readsAll reports whether the client of a request may read all keys.
+func (s *service) readsAll(r *http.Request) bool { return s.senderOf(r).may(readAll) }
+
 // may reports whether the client has a right. For a write, service.writer has checked a client that
 // has no token of the access file.
 func (c client) may(needed access.Right) bool {

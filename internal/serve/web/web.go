@@ -70,8 +70,8 @@ type router interface {
 
 func (s *service) serveAll(m router, o Options) {
 	m.Handle("GET /metrics", accepting(s.reporting(s.metricsHandler()), "name[]"))
-	m.Handle("GET /livez", accepting(health.Liveness(s.store), "verbose"))
-	m.Handle("GET /readyz", accepting(health.Readiness(s.store), "verbose"))
+	m.Handle("GET /livez", accepting(health.Liveness(s.store, s.readsAll), "verbose"))
+	m.Handle("GET /readyz", accepting(health.Readiness(s.store, s.readsAll), "verbose"))
 	s.servePage(m)
 	s.serveAPI(m)
 	s.serveWrites(m)
@@ -89,7 +89,7 @@ func (s *service) metricsHandler() http.Handler {
 	source.ShowsKeys = true
 	withKeys := metrics.Handler(source)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !s.senderOf(r).may(readAll) {
+		if !s.readsAll(r) {
 			withoutKeys.ServeHTTP(w, r)
 			return
 		}

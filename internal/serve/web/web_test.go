@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	_ "net/http/pprof" // as in the command
@@ -16,11 +17,14 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/serve/web"
 	"github.com/paxoskv/paxoskv/internal/serve/web/metrics"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/internal/store/bucket/buckettest"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
 // site is the handler of a node.
@@ -50,7 +54,7 @@ func (s site) fits(path, schema string) string {
 
 func TestEndpointsExplainMissingQuorum(t *testing.T) {
 	t.Parallel()
-	s := serve(t, apptest.Node(t, app.New(app.Options{Size: 3})))
+	s := serve(t, apptest.Node(t, app.New(app.Options{Size: 3, InMemory: true})))
 	code, body := s.get("/readyz")
 	require.Equal(t, []any{http.StatusServiceUnavailable, "failed: quorum, seat; add ?verbose for details\n"}, []any{code, body})
 	code, body = s.get("/readyz?verbose")
@@ -66,7 +70,24 @@ func TestEndpointsExplainMissingQuorum(t *testing.T) {
 
 func TestStatusOfWaitingJoinerFitsReleasedSchema(t *testing.T) {
 	t.Parallel()
-	serve(t, apptest.Node(t, app.New(app.Options{NoBootstrap: true}))).fits("/v1/status", "Status")
+	serve(t, apptest.Node(t, app.New(app.Options{InMemory: true, NoBootstrap: true}))).fits("/v1/status", "Status")
+}
+
+func TestCauseOfFailedStoreNeedsToken(t *testing.T) {
+	t.Parallel()
+	store := buckettest.Alone(t, driver.Options{}).Store
+	reader, stranger := site{t, web.Handler(store, web.Options{OwnAuthentication: true})}, site{t, web.Handler(store, web.Options{})}
+	store.Driver.Fail(errors.New(`invalid record of "hidden"`))
+	for _, path := range []string{"/livez?verbose", "/readyz?verbose", "/v1/status"} {
+		expect.Eventually(t, "the cause in "+path, func() (bool, any) {
+			_, body := reader.get(path)
+			return strings.Contains(body, "hidden"), body
+		})
+	}
+	for _, path := range []string{"/livez?verbose", "/readyz?verbose", "/v1/status", "/v1/cluster", "/metrics"} {
+		_, body := stranger.get(path)
+		require.NotContains(t, body, "hidden", path)
+	}
 }
 
 func TestEndpointsReportHealthyNode(t *testing.T) {

@@ -14,17 +14,25 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
-// Liveness returns the handler of /livez.
-func Liveness(s *bucket.Store) http.Handler { return handler(s, checkLiveness) }
+// Liveness returns the handler of /livez. readsKeys reports whether a client may read all keys.
+func Liveness(s *bucket.Store, readsKeys func(*http.Request) bool) http.Handler {
+	return handler(s, checkLiveness, readsKeys)
+}
 
-// Readiness returns the handler of /readyz.
-func Readiness(s *bucket.Store) http.Handler { return handler(s, checkReadiness) }
+// Readiness returns the handler of /readyz. readsKeys is as for Liveness.
+func Readiness(s *bucket.Store, readsKeys func(*http.Request) bool) http.Handler {
+	return handler(s, checkReadiness, readsKeys)
+}
+
+// HiddenCause replaces the cause of a failed store for a client that may not read all keys, because
+// an error of the storage can quote a key.
+const HiddenCause = "the node's log has the cause"
 
 // AtStart returns the handler of either check for a node whose store has not started yet.
 func AtStart(ok bool, text string) http.Handler {
 	return handler(nil, func(context.Context, *bucket.Store) []check {
 		return []check{{"store", ok, text}}
-	})
+	}, func(*http.Request) bool { return true })
 }
 
 // checkReadiness runs all checks of /readyz. It first waits for the result of a disk probe, which
@@ -64,13 +72,16 @@ func checkLiveness(_ context.Context, s *bucket.Store) []check { return liveness
 
 // handler responds with 200 if all checks pass, and otherwise with 503 and the names of the
 // failed checks. That response needs no token, so the explanations appear only with ?verbose.
-func handler(s *bucket.Store, checks func(context.Context, *bucket.Store) []check) http.Handler {
+func handler(s *bucket.Store, checks func(context.Context, *bucket.Store) []check, readsKeys func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var details strings.Builder
 		var failed []string
 		for _, c := range checks(r.Context(), s) {
 			if !c.ok {
 				failed = append(failed, c.name)
+			}
+			if !c.ok && c.name == "store" && !readsKeys(r) {
+				c.text = "stopped: " + HiddenCause
 			}
 			fmt.Fprintln(&details, c)
 		}

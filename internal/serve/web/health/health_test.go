@@ -26,7 +26,7 @@ func TestHandlerExplainsChecksOnlyIfVerbose(t *testing.T) {
 		{"/?verbose", []check{passed, failed}, 503, "[+] store: running\n[-] disk: /data\n"},
 	} {
 		w := httptest.NewRecorder()
-		h := handler(nil, func(context.Context, *bucket.Store) []check { return c.checks })
+		h := handler(nil, func(context.Context, *bucket.Store) []check { return c.checks }, func(*http.Request) bool { return false })
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, c.target, nil))
 		require.Equal(t, c.code, w.Code)
 		require.Equal(t, c.body, w.Body.String())
