@@ -56,7 +56,7 @@ func nodeName(s seat, i int) string { return fmt.Sprintf("node%d@%s", i, s.Hosts
 
 func startOurs(ctx context.Context, s seat, options driver.Options) (node, error) {
 	options.Size = cmp.Or(len(s.Members), len(s.Hosts))
-	o := dist.Options{Cookie: cookie, EPMD: dist.EPMD{Off: true}, Addresses: make(map[string]string),
+	o := dist.Options{Cookie: cookie, Plaintext: true, EPMD: dist.EPMD{Off: true}, Addresses: make(map[string]string),
 		Listen: s.Hosts[s.Number] + peerPort, Log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
 	for i, host := range s.Hosts {
 		o.Addresses[nodeName(s, i)] = host + peerPort

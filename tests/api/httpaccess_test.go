@@ -36,7 +36,7 @@ type httpNode struct {
 func tryStartHTTP(t *testing.T, opts ...paxoskv.StartOption) (httpNode, error) {
 	n := httpNode{t: t, address: fmt.Sprint("127.0.0.1:", ports.One(t)), scheme: "http",
 		client: &http.Client{Timeout: expect.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}}
-	opts = append(opts, paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t), paxoskv.HTTP(n.address))
+	opts = append(opts, paxoskv.Size(1), paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.NoEPMD(), storetest.ListenOnFreePort(t), paxoskv.HTTP(n.address))
 	var err error
 	n.store, err = paxoskv.Start(apptest.Context(t), "web@127.0.0.1", opts...)
 	if err == nil {
