@@ -23,8 +23,9 @@ type clusterBackup struct {
 }
 
 // Write writes a backup, and changes the bucket and the nodes of c. A regular file becomes private.
-// After ErrIncomplete, as for lost values, the output is a valid backup of the other keys. After any
-// other error, it is removed from a regular file, unless the members cannot write to their disks.
+// After ErrIncomplete, as for lost values, the output is a valid backup of the other keys. After
+// any other error, it is removed from a regular file, unless the members cannot write to their
+// disks.
 func Write(ctx context.Context, c *remote.Cluster, to io.Writer, o Options) (Result, error) {
 	output, err := newBackupOutput(to)
 	if err != nil {
