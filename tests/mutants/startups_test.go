@@ -55,6 +55,9 @@ var durableClusters = []fault{
 var secondClusters = []fault{
 	{"a bootstrap while a quorum of the seeds is unaccounted for",
 		one("bootstrap.go", "len(names) < paxos.Quorum(m.size)", "len(names) <= paxos.Quorum(m.size)"),
+		startups("first-start"), "seeds are unaccounted for"},
+	{"a bootstrap of added nodes while all members are down",
+		one("bootstrap.go", "len(names) < paxos.Quorum(m.size)", "len(names) <= m.size"),
 		startups("added-nodes"), "seeds are unaccounted for"},
 	{"a bootstrap that ignores the seeds, in the simulator",
 		one("bootstrap.go", "isFirst && len(m.unaccountedBesides(by)) > 0", "isFirst && len(m.unaccountedBesides(by)) < 0"),
