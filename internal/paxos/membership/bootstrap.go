@@ -13,8 +13,8 @@ import (
 //
 //   - A peer rejects the handshake, because of a different cookie or certificate. It is running,
 //     and may have the only copy of the data.
-//   - A quorum of its seeds is unaccounted for. Fewer do not block the bootstrap, because they could
-//     not serve by themselves, and a host that is switched off must not keep the others waiting.
+//   - A quorum of its seeds is unaccounted for. Fewer do not block the bootstrap, because they
+//     cannot serve by themselves, and a host that is switched off must not delay the others.
 
 // Unconnected is the status of the configured peers that are not connected.
 type Unconnected struct {

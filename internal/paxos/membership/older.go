@@ -26,8 +26,8 @@ const (
 
 // older is what this node knows of a cluster that is older than its own.
 type older struct {
-	// found is its configuration according to nodes, which are those of its nodes that this node has
-	// found itself. It is nil if there are none.
+	// nodes are those of its nodes that this node has found itself. found is their configuration,
+	// or nil if there are none.
 	found *paxos.Config
 	nodes []string
 	// reported is its configuration according to a node of this cluster, or nil. expires is the
