@@ -40,7 +40,7 @@ func (*follower) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.ServerSt
 
 func ExampleServers() {
 	_, n, err := dist.Start(context.Background(), "actors@127.0.0.1",
-		node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1})}, System: node.System{DisableAnonMetrics: true}},
+		node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1, InMemory: true})}, System: node.System{DisableAnonMetrics: true}},
 		dist.Options{Cookie: "secret", Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		log.Fatal(err)

@@ -28,7 +28,7 @@ func (a *account) book(_ *entity.Context, amount int) (int, error) {
 }
 
 func runBank(ctx context.Context, name string) error {
-	store, err := paxoskv.Start(ctx, name, paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.Entities(accounts))
+	store, err := paxoskv.Start(ctx, name, paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("secret"), paxoskv.Entities(accounts))
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { ports.RunWithPort(m, epmd.PortEnv) }
 // start starts a one-node cluster, and returns it with a function that stops it.
 func start(opts ...paxoskv.StartOption) (*paxoskv.Store, context.Context, func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	kv, err := paxoskv.Start(ctx, "example@127.0.0.1", append(opts, paxoskv.Size(1), paxoskv.Cookie("secret"))...)
+	kv, err := paxoskv.Start(ctx, "example@127.0.0.1", append(opts, paxoskv.Size(1), paxoskv.InMemory(), paxoskv.Cookie("secret"))...)
 	if err != nil {
 		panic(err)
 	}

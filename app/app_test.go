@@ -25,7 +25,7 @@ import (
 // the quorum.
 func TestApplicationStartsServiceAndDefaultBucket(t *testing.T) {
 	var log spawn.Logs
-	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	apptest.Ready(t)
 	expect.Eventually(t, "the log tells of the quorum", func() bool {
 		return bytes.Contains([]byte(log.String()), []byte("nodes connected: 1; size of the cluster: 1 [quorum:yes]"))

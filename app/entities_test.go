@@ -31,7 +31,7 @@ func TestEntitiesWorkOnEveryKindOfNode(t *testing.T) {
 		exchangers := entity.Kind{Name: "exchangers", Actor: new(exchanger)}
 		var nodes []host
 		for range 3 {
-			h := k.host(t, app.New(app.Options{}), apptest.Application("mine", apptest.Supervisor(exchangers.Host())))
+			h := k.host(t, app.New(app.Options{InMemory: true}), apptest.Application("mine", apptest.Supervisor(exchangers.Host())))
 			for _, other := range nodes {
 				h.connect(t, other)
 			}

@@ -24,13 +24,13 @@ func TestCopyRespectsLoweredMaxFrame(t *testing.T) {
 			Listen: fmt.Sprint("127.0.0.1:", port), Silence: expect.Silence, Log: slog.New(slog.DiscardHandler)})
 		return n, err
 	}}
-	source := rawKind.host(t, app.New(app.Options{Size: 1}))
+	source := rawKind.host(t, app.New(app.Options{Size: 1, InMemory: true}))
 	kv := source.store(t)
 	for i := range keys {
 		_, err := kv.Put(apptest.Context(t), i, make([]byte, valueBytes))
 		require.NoError(t, err)
 	}
-	standby := limitedKind.host(t, app.New(app.Options{Size: 1, NoBootstrap: true, Standby: true}))
+	standby := limitedKind.host(t, app.New(app.Options{Size: 1, InMemory: true, NoBootstrap: true, Standby: true}))
 	source.connect(t, standby)
 	expect.Eventually(t, "the standby has the data", func() bool {
 		return bucket.OfNode(standby.Node).Driver.Capacity().Stored >= keys*valueBytes

@@ -53,7 +53,7 @@ func TestDiscoverAndRegistrySurviveRestarts(t *testing.T) {
 		_, err := h.ApplicationLoad(app.New(app.Options{NoSeat: true, Discover: seeds, Registry: registry}))
 		require.NoError(t, err)
 		for range 2 {
-			member := k.host(t, app.New(app.Options{Size: 1}))
+			member := k.host(t, app.New(app.Options{Size: 1, InMemory: true}))
 			seeds.Store(&member)
 			application := h.startApp(t, app.Name)
 			require.Equal(t, []string{member.Name()}, h.store(t).Cluster().Members)

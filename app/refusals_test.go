@@ -23,7 +23,7 @@ func TestIgnoreRefusalsPermitsBootstrap(t *testing.T) {
 	peer := apptest.Store(t)
 	address := fmt.Sprint("127.0.0.1:", peer.Env(dist.EnvKey).(*dist.Wire).Port())
 	start := func(name string, o app.Options) *paxoskv.Store {
-		o.Size = 1
+		o.Size, o.InMemory = 1, true
 		_, n, err := dist.Start(t.Context(), name,
 			node.Options{Applications: []gen.ApplicationBehavior{app.New(o)}, System: node.System{DisableAnonMetrics: true}},
 			dist.Options{Cookie: "another", EPMD: dist.EPMD{Off: true}, Addresses: map[string]string{peer.Name(): address},

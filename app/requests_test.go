@@ -39,7 +39,7 @@ func failed(reason any) etf.Term { return tuple{atom("error"), reason} }
 // withoutQuorum starts a node that is waiting for two peers.
 func withoutQuorum(t *testing.T) node.Node {
 	t.Helper()
-	n := apptest.Node(t, app.New(app.Options{Size: 3}))
+	n := apptest.Node(t, app.New(app.Options{Size: 3, InMemory: true}))
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
@@ -89,7 +89,7 @@ func TestMalformedCallsGetBadRequest(t *testing.T) {
 
 // The requests run in order, and later ones depend on earlier ones.
 func TestEachRequestGetsItsReply(t *testing.T) {
-	n := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
+	n := apptest.Node(t, app.NewWith(app.Options{Size: 1, InMemory: true}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
 	apptest.Ready(t)
 	a, tied := apptest.Spawn(t, n), apptest.Spawn(t, n)
 	self := atom(n.Name())
@@ -181,7 +181,7 @@ func TestBucketRepliesWithoutClusterService(t *testing.T) {
 	put := func(opts ...etf.Term) etf.Term { return a.Ask(t, toProposer, tuple{atom("put"), "k", 1, list(opts)}) }
 	require.Equal(t, failed(atom("no_quorum")), put(tuple{atom("timeout"), 50}))
 
-	service, err := n.Spawn("", gen.ProcessOptions{}, sup.Cluster(sup.Options{Size: 1}))
+	service, err := n.Spawn("", gen.ProcessOptions{}, sup.Cluster(sup.Options{Size: 1, InMemory: true}))
 	require.NoError(t, err)
 	apptest.Ready(t)
 	require.Equal(t, ok(1), put())

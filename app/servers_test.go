@@ -38,7 +38,7 @@ type client struct {
 // without a store, for every kind of node.
 func onEveryRoute(t *testing.T, test func(*testing.T, client)) {
 	start := func(t *testing.T, k kind) client {
-		h := k.host(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
+		h := k.host(t, app.NewWith(app.Options{Size: 1, InMemory: true}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
 		return client{Servers: paxoskv.Servers{Timeout: expect.Timeout}, server: h, kv: h.store(t)}
 	}
 	onEveryKind(t, func(t *testing.T, k kind) {
@@ -395,7 +395,7 @@ func TestSubscribingWorksInInit(t *testing.T) {
 func TestRemoteSubscriberLearnsOfDisconnection(t *testing.T) {
 	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
-		server, caller := k.host(t, app.New(app.Options{Size: 1})), k.host(t)
+		server, caller := k.host(t, app.New(app.Options{Size: 1, InMemory: true})), k.host(t)
 		server.store(t)
 		caller.connect(t, server)
 		c := client{Actor: apptest.Spawn(t, caller), Servers: paxoskv.Servers{Node: server.Name()}}

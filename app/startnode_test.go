@@ -28,7 +28,7 @@ func TestStoreKeepsExactTermsOnStartNode(t *testing.T) {
 		t.Cleanup(n.Stop)
 		return n
 	}
-	a, b, client := start("a", app.New(app.Options{Size: 2})), start("b", app.New(app.Options{Size: 2})), start("client")
+	a, b, client := start("a", app.New(app.Options{Size: 2, InMemory: true})), start("b", app.New(app.Options{Size: 2, InMemory: true})), start("client")
 	for _, n := range []node.Node{b, client} {
 		require.NoError(t, n.AddStaticRoutePort(a.Name(), a.Env(dist.EnvKey).(*dist.Wire).Port(), node.RouteOptions{}))
 	}

@@ -102,7 +102,7 @@ func TestStoppingBucketStopsOnlyThatBucket(t *testing.T) {
 		}
 	}
 	onEveryKind(t, func(t *testing.T, k kind) {
-		h := k.host(t, app.New(app.Options{Size: 1}))
+		h := k.host(t, app.New(app.Options{Size: 1, InMemory: true}))
 		kv := h.store(t)
 		for name, start := range map[string]func(b gen.ProcessBehavior) (stop func()){
 			"shutdown":            func(b gen.ProcessBehavior) func() { return exit(h.spawn(t, "", b), "shutdown") },
@@ -210,8 +210,8 @@ func TestMembersContinueWithoutStoppedStore(t *testing.T) {
 	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
 		ctx, last := apptest.Context(t), k.host(t)
-		running := last.loadAndStart(t, app.New(app.Options{}))
-		a, b := k.host(t, app.New(app.Options{})), k.host(t, app.New(app.Options{}))
+		running := last.loadAndStart(t, app.New(app.Options{InMemory: true}))
+		a, b := k.host(t, app.New(app.Options{InMemory: true})), k.host(t, app.New(app.Options{InMemory: true}))
 		a.connect(t, b)
 		a.connect(t, last)
 		b.connect(t, last)
@@ -268,7 +268,7 @@ func TestStoreFailureStopsNodeOnlyIfPermanent(t *testing.T) {
 func TestOwnedNodeStopsWithItsStore(t *testing.T) {
 	parts.Long(t)
 	t.Setenv(epmd.PortEnv, fmt.Sprint(ports.One(t)))
-	kv, err := paxoskv.Start(apptest.Context(t), "owned@127.0.0.1", paxoskv.Cookie("a cookie of this test only"), paxoskv.Size(1))
+	kv, err := paxoskv.Start(apptest.Context(t), "owned@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("a cookie of this test only"), paxoskv.Size(1))
 	require.NoError(t, err)
 	defer kv.Close()
 	n := bucket.Any("owned@127.0.0.1").Node()
@@ -311,7 +311,7 @@ func TestSpareReplacesStoppedStore(t *testing.T) {
 func TestStoppedStoreDisconnectsOldMember(t *testing.T) {
 	t.Parallel()
 	h, old := rawKind.host(t), rawKind.host(t)
-	running := h.loadAndStart(t, app.New(app.Options{}))
+	running := h.loadAndStart(t, app.New(app.Options{InMemory: true}))
 	old.spawn(t, driver.ClusterName, &scripted{reply: failed(tuple{atom("bad_request"), []byte("?")})})
 	old.connect(t, h)
 	a := apptest.Spawn(t, old)

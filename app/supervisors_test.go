@@ -20,7 +20,7 @@ import (
 func TestBucketSupervisorIsRegistered(t *testing.T) {
 	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
-		h := k.host(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {SupervisorName: "my.jobs"}}))
+		h := k.host(t, app.NewWith(app.Options{Size: 1, InMemory: true}, map[string]sup.BucketOptions{"jobs": {SupervisorName: "my.jobs"}}))
 		has := func(p gen.Process, name string) bool { return h.ProcessByName(name) == p }
 		require.True(t, has(h.ProcessByName("PaxosKV.Sup"), "PaxosKV"))
 		require.True(t, has(h.ProcessByName("jobs.Sup"), "my.jobs"))
@@ -54,7 +54,7 @@ func TestBucketSupervisorIsRegistered(t *testing.T) {
 func TestBucketsStartUnderSimpleOneForOne(t *testing.T) {
 	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
-		h, ctx := k.host(t, app.New(app.Options{Size: 1})), apptest.Context(t)
+		h, ctx := k.host(t, app.New(app.Options{Size: 1, InMemory: true})), apptest.Context(t)
 		tree := &userTree{strategy: gen.SupervisorStrategySimpleOneForOne, children: []gen.SupervisorChildSpec{{Name: "bucket", Child: sup.Bucket("")}}}
 		parent, kv := h.spawn(t, "", tree), h.store(t)
 		start := func(args ...etf.Term) gen.Process {
@@ -88,7 +88,7 @@ func TestBucketsStartUnderSimpleOneForOne(t *testing.T) {
 func TestQuorumSubscribersSurviveRestartOfService(t *testing.T) {
 	t.Parallel()
 	onEveryKind(t, func(t *testing.T, k kind) {
-		a, b, caller := k.host(t, app.New(app.Options{Size: 2})), k.host(t, app.New(app.Options{Size: 2})), k.host(t)
+		a, b, caller := k.host(t, app.New(app.Options{Size: 2, InMemory: true})), k.host(t, app.New(app.Options{Size: 2, InMemory: true})), k.host(t)
 		caller.connect(t, a)
 		subscribers := []client{{Actor: apptest.Spawn(t, a)}, {Actor: apptest.Spawn(t, caller), Servers: paxoskv.Servers{Node: a.Name()}}}
 		allReceive := func(reached bool) {

@@ -42,7 +42,7 @@ func TestErlangInspectsServersAndSupervisors(t *testing.T) {
 				continue
 			}
 			t.Run(k.name, func(t *testing.T) {
-				h := k.host(t, app.New(app.Options{Size: 1}))
+				h := k.host(t, app.New(app.Options{Size: 1, InMemory: true}))
 				h.store(t)
 				h.spawn(t, "tree", &pausingTree{})
 				e := beam.StartErlang(t, o, "erlang@127.0.0.1", beam.Network{Cookie: cookie, EPMDPort: ports.One(t)},

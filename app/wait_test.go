@@ -43,7 +43,7 @@ func TestApplicationCanWaitForQuorumAtStart(t *testing.T) {
 			service := apptest.Application("service", apptest.Supervisor(pauseuntil.Child("", expect.Timeout, first)))
 			wire, n, err := dist.Start(context.Background(), name, node.Options{
 				System:       node.System{DisableAnonMetrics: true},
-				Applications: []gen.ApplicationBehavior{app.New(app.Options{}), service},
+				Applications: []gen.ApplicationBehavior{app.New(app.Options{InMemory: true}), service},
 			}, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Port: port}, Connect: names})
 			if err != nil {
 				t.Error(err)

@@ -35,7 +35,7 @@ func (a *account) book(_ *entity.Context, amount int) (int, error) {
 // This example keeps the balance of an account, on a cluster of one node.
 func Example() {
 	ctx := context.Background()
-	options := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1})}}
+	options := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1, InMemory: true})}}
 	_, n, err := dist.Start(ctx, "bank@127.0.0.1", options, dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}})
 	if err != nil {
 		log.Fatal(err)

@@ -24,8 +24,8 @@ import (
 type Options struct {
 	// Store configures each node's store. Size defaults to the number of nodes; with a smaller
 	// size, the other nodes are spares. DataDir, such as t.TempDir(), gets one subdirectory per
-	// node. Without a Logger, warnings and errors go to the test's log. The metrics in Registry
-	// have the name of their node in the label instance.
+	// node; without it, the nodes are in memory. Without a Logger, warnings and errors go to the
+	// test's log. The metrics in Registry have the name of their node in the label instance.
 	Store app.Options
 	// Buckets are started on each node, in addition to the default bucket.
 	Buckets map[string]sup.BucketOptions

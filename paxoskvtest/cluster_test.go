@@ -154,7 +154,7 @@ func TestPartitionsNestAndOutlastRestarts(t *testing.T) {
 // service returns an application that supervises the store itself, and waits for it with ready.
 func service(ready func(context.Context) error) gen.ApplicationBehavior {
 	return apptest.Application("service", apptest.Supervisor(
-		gen.SupervisorChildSpec{Child: sup.Cluster(sup.Options{})},
+		gen.SupervisorChildSpec{Child: sup.Cluster(sup.Options{InMemory: true})},
 		gen.SupervisorChildSpec{Child: sup.Bucket("B")},
 		pauseuntil.Child("", expect.Timeout, ready),
 		gen.SupervisorChildSpec{Name: "echo", Child: &echo{}}))

@@ -51,7 +51,9 @@ type incarnation struct {
 func startNode(ctx context.Context, i int, cookie string, o Options) (*incarnation, error) {
 	name := nodeName(i)
 	o.Store.Logger = o.Store.Logger.With("node", name)
-	if o.Store.DataDir != "" {
+	if o.Store.DataDir == "" {
+		o.Store.InMemory = true
+	} else {
 		o.Store.DataDir = filepath.Join(o.Store.DataDir, fmt.Sprint("node", i))
 	}
 	if o.Store.Registry != nil {

@@ -61,7 +61,7 @@ func TestBucketLeavesItsNameToKind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log, ctx := new(logs.Logs), apptest.Context(t)
-			n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(log, nil))}))
+			n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Logger: slog.New(slog.NewTextHandler(log, nil))}))
 			kind, echo := echoing()
 			start(t, n, kind)
 			_, err := echo(ctx, n, "a", 1)
@@ -112,7 +112,7 @@ func TestSupervisorNameIsNeverYielded(t *testing.T) {
 func TestSupervisorNameOfKindIsLogged(t *testing.T) {
 	t.Parallel()
 	log := new(logs.Logs)
-	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(log, nil))}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Logger: slog.New(slog.NewTextHandler(log, nil))}))
 	kind, _ := echoing()
 	kind.Host()
 	spawn(t, n, "", sup.BucketWith("b", sup.BucketOptions{SupervisorName: kind.Name}))
@@ -152,7 +152,7 @@ func TestMissingClusterServiceIsNamed(t *testing.T) {
 		require.NotContains(t, err.Error(), "paxoskv.Start")
 	}
 
-	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})))
+	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1, InMemory: true})))
 	require.NoError(t, kv.Err())
 	put(t, kv, "k", 1)
 	holds(t, apptest.Handle(t, n), "k", 1)
@@ -161,7 +161,7 @@ func TestMissingClusterServiceIsNamed(t *testing.T) {
 func TestEmptyNameMeansDefaultBucket(t *testing.T) {
 	t.Parallel()
 	n := apptest.Node(t)
-	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})))
+	supervise(t, n, child(sup.Cluster(sup.Options{Size: 1, InMemory: true})))
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	kind, echo := echoing()
@@ -195,7 +195,7 @@ func TestNextStepFitsHowStoreWasStarted(t *testing.T) {
 	}{
 		"Start": {func(t *testing.T) *paxoskv.Store {
 			return apptest.Stores(t, 1, func(int) (*paxoskv.Store, error) {
-				return paxoskv.Start(apptest.Context(t), "alone@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie(rand.Text()),
+				return paxoskv.Start(apptest.Context(t), "alone@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie(rand.Text()),
 					paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", ports.Free(t, 1)[0])), paxoskv.Logger(slog.New(slog.DiscardHandler)))
 			})[0]
 		}, "; pass its name to the option paxoskv.Buckets", "; pass the kind to the option paxoskv.Entities"},
@@ -204,7 +204,7 @@ func TestNextStepFitsHowStoreWasStarted(t *testing.T) {
 		}, "; pass its name to app.NewWith", "; add its Host to your supervisor"},
 		"sup": {func(t *testing.T) *paxoskv.Store {
 			n := apptest.Node(t)
-			supervise(t, n, child(sup.Cluster(sup.Options{Size: 1})), child(sup.Bucket("")))
+			supervise(t, n, child(sup.Cluster(sup.Options{Size: 1, InMemory: true})), child(sup.Bucket("")))
 			return apptest.Handle(t, n)
 		}, `; add sup.Bucket("jobs") to your supervisor`, "; add its Host to your supervisor"},
 	} {
@@ -233,7 +233,7 @@ func TestLogNamesMissingParts(t *testing.T) {
 	withoutCluster := apptest.Node(t)
 	supervise(t, withoutCluster, child(sup.Bucket("devices")))
 	kind, _ := echoing()
-	supervise(t, apptest.Node(t), child(sup.Cluster(sup.Options{Size: 1, Logger: slog.Default()})), kind.Host())
+	supervise(t, apptest.Node(t), child(sup.Cluster(sup.Options{Size: 1, InMemory: true, Logger: slog.Default()})), kind.Host())
 	for _, want := range []string{withoutCluster.Name() + " runs no cluster service", "add the default bucket to your supervisor"} {
 		expect.Eventually(t, want, func() (bool, any) { return strings.Contains(log.String(), want), log.String() })
 	}

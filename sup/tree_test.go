@@ -54,7 +54,7 @@ func children(names ...string) []gen.SupervisorChildSpec {
 		return names[i]
 	}
 	return []gen.SupervisorChildSpec{
-		{Name: name(0), Child: sup.Cluster(sup.Options{Size: 1})},
+		{Name: name(0), Child: sup.Cluster(sup.Options{Size: 1, InMemory: true})},
 		{Name: name(1), Child: sup.Bucket("B")},
 		pauseuntil.Child(name(2), expect.Timeout, in("B").WaitForBucket),
 		{Name: name(3), Child: sup.Bucket("C")},
@@ -86,7 +86,7 @@ func TestSupervisorsRunInUserTree(t *testing.T) {
 			{Child: sup.Bucket("B")},
 			pauseuntil.Child("", expect.Timeout, in("B").WaitForBucket),
 			{Child: sup.Bucket("C")},
-			{Child: sup.Cluster(sup.Options{Size: 1})},
+			{Child: sup.Cluster(sup.Options{Size: 1, InMemory: true})},
 			pauseuntil.Child("", expect.Timeout, paxoskv.Default().WaitForQuorum),
 		},
 	} {
@@ -114,7 +114,7 @@ func TestSupervisorsRunInUserTree(t *testing.T) {
 func TestSecondStartIsRejected(t *testing.T) {
 	for name, again := range map[string]func() gen.SupervisorBehavior{
 		"bucket":          func() gen.SupervisorBehavior { return sup.Bucket("B") },
-		"cluster service": func() gen.SupervisorBehavior { return sup.Cluster(sup.Options{Size: 1}) },
+		"cluster service": func() gen.SupervisorBehavior { return sup.Cluster(sup.Options{Size: 1, InMemory: true}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := apptest.Node(t)
@@ -333,7 +333,7 @@ func TestEndsWithLastIgnoresCrash(t *testing.T) {
 	spawn(t, n, "", &tree{strategy: transient, children: func() []gen.SupervisorChildSpec {
 		return []gen.SupervisorChildSpec{
 			{Name: "my.jobs", Child: sup.BucketWith("jobs", sup.BucketOptions{EndsWithLast: true})},
-			{Name: "my.cluster", Child: sup.Cluster(sup.Options{Size: 1})},
+			{Name: "my.cluster", Child: sup.Cluster(sup.Options{Size: 1, InMemory: true})},
 		}
 	}})
 	require.NoError(t, paxoskv.Default().WaitForQuorum(apptest.Context(t)))
@@ -373,7 +373,7 @@ func TestRequestsBeforeClusterServiceStarts(t *testing.T) {
 		// The request has been served by the time a later one has timed out.
 		_, err := paxoskv.Servers{Bucket: jobs.Bucket, Timeout: 50 * time.Millisecond}.Put("k", 1).Call(a.Process)
 		require.Error(t, err)
-		spawn(t, n, "", sup.Cluster(sup.Options{Size: 1}))
+		spawn(t, n, "", sup.Cluster(sup.Options{Size: 1, InMemory: true}))
 		return paxoskv.DecodeMessage(expect.Receive(t, "a message", a.Messages))
 	}
 	t.Run("a lock is acquired", func(t *testing.T) {

@@ -24,7 +24,7 @@ func nextEvent(t *testing.T, a *apptest.Actor) string {
 
 func TestAbsenceIsReportedOnceForEachKey(t *testing.T) {
 	t.Parallel()
-	n := apptest.Node(t, app.New(app.Options{Size: 1}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true}))
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	ctx, a := apptest.Context(t), apptest.Spawn(t, n)
@@ -54,7 +54,7 @@ func TestAbsenceIsReportedOnceForEachKey(t *testing.T) {
 // The request of another node arrives encoded, and its long list is decoded separately.
 func TestAbsencesOfLongEncodedRequest(t *testing.T) {
 	t.Parallel()
-	n := apptest.Node(t, app.New(app.Options{Size: 1}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true}))
 	a := apptest.Spawn(t, n)
 	ask := func(count int) string {
 		keys := make(etf.List, count)
@@ -72,7 +72,7 @@ func TestAbsencesOfLongEncodedRequest(t *testing.T) {
 
 func TestAbsencesHaveTheirOwnBudget(t *testing.T) {
 	t.Parallel()
-	n := apptest.Node(t, app.New(app.Options{Size: 1, Limits: paxoskv.Limits{Subscriptions: 100 << 10}}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Limits: paxoskv.Limits{Subscriptions: 100 << 10}}))
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	ctx := apptest.Context(t)

@@ -20,7 +20,7 @@ const learnerName = "PaxosKV.Learner"
 // Subscriptions beyond the budget are rejected, also when they are cast, and those that have ended
 // free it.
 func TestSubscriptionsAreAdmitted(t *testing.T) {
-	n := apptest.Node(t, app.New(app.Options{Size: 1, Limits: paxoskv.Limits{Subscriptions: 100 << 10}}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Limits: paxoskv.Limits{Subscriptions: 100 << 10}}))
 	kv, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	ctx := apptest.Context(t)

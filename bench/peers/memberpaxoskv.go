@@ -61,7 +61,7 @@ func (p paxosOperator) startWith(node int, flags ...string) (err error) {
 		peers = append(peers, p.name(other))
 	}
 	c := p.cluster
-	args := []string{p.name(node), "--no-shell", "--no-epmd", "--listen", c.hosts[node] + peerPort, "--cookie", cookie,
+	args := []string{p.name(node), "--no-shell", "--no-epmd", "--plaintext", "--listen", c.hosts[node] + peerPort, "--cookie", cookie,
 		"--join", strings.Join(peers, ","), "--data-dir", c.dirOf(node), "--http", c.hosts[node] + requestPort,
 		"--http-token", "the-read-token-of-the-benchmarks", "--http-write-token", writeToken}
 	c.processes[node], err = spawn.Start(c.machines.Machine(node).In, &c.logs, p.program, append(args, flags...), nil)

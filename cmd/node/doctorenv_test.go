@@ -13,7 +13,7 @@ func TestDoctorKeepsTheNodesOfItsHostDespiteTheEnvironment(t *testing.T) {
 	t.Parallel()
 	env := program(t).Env
 	for _, name := range []string{"1", "db@127.0.0.1"} { // two clusters with one EPMD
-		cmd := program(t, name, "--size", "1", "--no-shell")
+		cmd := program(t, name, "--size", "1", "--in-memory", "--no-shell")
 		cmd.Env = env
 		log := lines(t, cmd, cmd.StderrPipe)
 		for log.Scan() && !strings.Contains(log.Text(), "[quorum:yes]") {

@@ -67,7 +67,7 @@ func TestOnlyOneConcurrentLauncherGetsTheNames(t *testing.T) {
 // EPMD knows only the part of a name before the @, so the other node may have another address.
 func TestNameTakenOnAnotherAddressIsExplained(t *testing.T) {
 	t.Parallel()
-	first := program(t, "store@127.0.0.1", "--size", "1")
+	first := program(t, "store@127.0.0.1", "--size", "1", "--in-memory")
 	in, err := first.StdinPipe()
 	require.NoError(t, err)
 	out := lines(t, first, first.StdoutPipe)
@@ -75,7 +75,7 @@ func TestNameTakenOnAnotherAddressIsExplained(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, out.Scan())
 
-	second := program(t, "store@localhost", "--size", "1")
+	second := program(t, "store@localhost", "--size", "1", "--in-memory")
 	second.Env = first.Env
 	_, errs, status := runProgram(t, second, "")
 	require.Equal(t, statusFailed, status)

@@ -102,7 +102,7 @@ func TestDefaultIsFirstRunningStore(t *testing.T) {
 	ctx := apptest.Context(t)
 	var nodes []*paxoskv.Store
 	for _, name := range []string{"a", "b", "c"} {
-		kv, err := paxoskv.Start(ctx, name+"@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"))
+		kv, err := paxoskv.Start(ctx, name+"@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("secret"))
 		require.NoError(t, err)
 		defer kv.Close()
 		nodes = append(nodes, kv)
@@ -152,7 +152,7 @@ func TestCallsWithoutRunningNodeReturnErrClosed(t *testing.T) {
 
 // Without a quorum, a call waits until its context is canceled, or fails immediately.
 func TestCallsWithoutQuorumWaitOrFailFast(t *testing.T) {
-	apptest.Node(t, app.New(app.Options{Size: 3}))
+	apptest.Node(t, app.New(app.Options{Size: 3, InMemory: true}))
 	kv := paxoskv.Default()
 	require.NoError(t, kv.WaitForBucket(apptest.Context(t)))
 	short, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
@@ -202,7 +202,7 @@ func TestWaitsMayPrecedeStartInAnyOrder(t *testing.T) {
 		waits <- kv.WaitForQuorum(ctx)
 	}()
 	n := apptest.Node(t)
-	for _, b := range []gen.ProcessBehavior{sup.Bucket("B"), sup.Cluster(sup.Options{Size: 1}), sup.Bucket(bucket.DefaultBucket)} {
+	for _, b := range []gen.ProcessBehavior{sup.Bucket("B"), sup.Cluster(sup.Options{Size: 1, InMemory: true}), sup.Bucket(bucket.DefaultBucket)} {
 		_, err := n.Spawn("", gen.ProcessOptions{}, b)
 		require.NoError(t, err)
 	}

@@ -29,7 +29,7 @@ func TestNodeServesWithBlockedLogger(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		ctx := context.Background()
-		kv, err := paxoskv.Start(ctx, "blockedlog@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("c"), paxoskv.NoEPMD(),
+		kv, err := paxoskv.Start(ctx, "blockedlog@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("c"), paxoskv.NoEPMD(),
 			paxoskv.Listen(address), paxoskv.Logger(slog.New(slog.NewTextHandler(blocked, nil))))
 		if err == nil {
 			_, err = kv.Put(ctx, "key", "value")

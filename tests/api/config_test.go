@@ -67,7 +67,7 @@ func TestConfigDoesNotFillHugeGap(t *testing.T) {
 func TestConfigFollowsEmptiedBucket(t *testing.T) {
 	t.Parallel()
 	ctx := apptest.Context(t)
-	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"),
+	all, err := paxoskv.Start(ctx, "a@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.EmptiableBuckets("jobs"),
 		paxoskv.NoEPMD(), storetest.ListenOnFreePort(t))
 	require.NoError(t, err)
 	defer all.Close()

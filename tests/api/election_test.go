@@ -42,7 +42,7 @@ func TestCampaignRegistersNameAgainAfterLoss(t *testing.T) {
 func TestCampaignBacksOffAfterErrors(t *testing.T) {
 	t.Parallel()
 	var log spawn.Logs
-	n := apptest.Node(t, app.New(app.Options{Size: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
+	n := apptest.Node(t, app.New(app.Options{Size: 1, InMemory: true, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	kv := apptest.Handle(t, n)
 	ctx, cancel := context.WithCancel(apptest.Context(t))
 	defer cancel()

@@ -135,9 +135,8 @@ func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n := storetest.NewNetwork(t)
-	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.DataDir(t.TempDir()),
-		paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies)}
+	n := storetest.NewNetwork(t).Persistent()
+	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies)}
 	kv := n.Start(0, options...)
 	requireTally(t, kv, 1)
 	apptest.Fill(t, kv)

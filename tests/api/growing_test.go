@@ -56,14 +56,14 @@ func TestStartWithNoBootstrapOnlyJoins(t *testing.T) {
 	var added *paxoskv.Store
 	go func() {
 		var err error
-		added, err = paxoskv.Start(t.Context(), "added@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1),
+		added, err = paxoskv.Start(t.Context(), "added@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.Size(1),
 			paxoskv.NoBootstrap(), paxoskv.IgnoreRefusals(), paxoskv.Join("existing@127.0.0.1"), paxoskv.HTTP(address))
 		started <- err
 	}()
 	site := cluster.NewSite(t, "http://"+address)
 	site.Says("/readyz?verbose", http.StatusServiceUnavailable, "only join", "existing@127.0.0.1")
 
-	_, err := startAlone(t, "existing@127.0.0.1").Put(apptest.Context(t), "color", "red")
+	_, err := startAlone(t, "existing@127.0.0.1", paxoskv.InMemory()).Put(apptest.Context(t), "color", "red")
 	require.NoError(t, err)
 	require.NoError(t, expect.Receive(t, "the result of Start", started))
 	defer added.Close()
@@ -73,7 +73,7 @@ func TestStartWithNoBootstrapOnlyJoins(t *testing.T) {
 
 func TestNoBootstrapOfApplicationAndSupervisor(t *testing.T) {
 	t.Parallel()
-	o := sup.Options{Size: 1, NoBootstrap: true}
+	o := sup.Options{Size: 1, InMemory: true, NoBootstrap: true}
 	for name, application := range map[string]gen.ApplicationBehavior{
 		"app": app.New(o),
 		"sup": apptest.Application("own", sup.Cluster(o)),
@@ -102,19 +102,19 @@ func (d *lateDiscoverer) Discover(ctx context.Context) ([]discover.Node, error) 
 func TestOnlyOwnSeedsInOlderClusterFailReadiness(t *testing.T) {
 	parts.Long(t)
 	var ofOlder, ofYounger lateDiscoverer
-	older := startAlone(t, "older@127.0.0.1", paxoskv.Discover(&ofOlder))
+	older := startAlone(t, "older@127.0.0.1", paxoskv.InMemory(), paxoskv.Discover(&ofOlder))
 	bootstrapped := time.Now().Unix()
 	expect.Eventually(t, "the next second", func() bool { return time.Now().Unix() > bootstrapped })
 	wire, n, err := dist.Start(t.Context(), "embedded@127.0.0.1", node.Options{
 		System:       node.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1})},
+		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1, InMemory: true})},
 	}, dist.Options{Cookie: "secret", Silence: expect.Silence})
 	require.NoError(t, err)
 	t.Cleanup(func() { n.Stop(); wire.Stop() })
 	embedded, err := paxoskv.Of(n)
 	require.NoError(t, err)
 	require.NoError(t, embedded.WaitForQuorum(apptest.Context(t)))
-	younger := startAlone(t, "younger@127.0.0.1", paxoskv.Discover(&ofYounger))
+	younger := startAlone(t, "younger@127.0.0.1", paxoskv.InMemory(), paxoskv.Discover(&ofYounger))
 
 	ofOlder.nodes.Store(&discover.Static{{Name: "younger@127.0.0.1"}, {Name: "embedded@127.0.0.1"}})
 	for _, kv := range []*paxoskv.Store{younger, embedded} {

@@ -33,7 +33,7 @@ func TestCloseHandsOverToSpares(t *testing.T) {
 		require.False(t, t.Failed())
 	}
 	start := func(i int) (err error) {
-		stores[i], err = paxoskv.Start(ctx, name(i), paxoskv.Cookie("secret"), paxoskv.NoEPMD(),
+		stores[i], err = paxoskv.Start(ctx, name(i), paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.NoEPMD(),
 			paxoskv.Listen(fmt.Sprintf("127.0.0.1:%d", free[i])), paxoskv.Join(all...))
 		return err
 	}

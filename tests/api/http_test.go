@@ -28,7 +28,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	ended := make(chan error)
 	addr := fmt.Sprintf("localhost:%d", ports.One(t))
 	go func() {
-		_, err := paxoskv.Start(ctx, "http@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.HTTP(addr), paxoskv.HTTPToken("t0ken"))
+		_, err := paxoskv.Start(ctx, "http@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.HTTP(addr), paxoskv.HTTPToken("t0ken"))
 		ended <- err
 	}()
 	ask := func(token string) (status int, text string) {
@@ -53,7 +53,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	status, _ = ask("t0ken")
 	require.Zero(t, status, "the address is free again")
 
-	_, err := paxoskv.Start(context.Background(), "http@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.HTTP(":0"))
+	_, err := paxoskv.Start(context.Background(), "http@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.HTTP(":0"))
 	require.ErrorContains(t, err, "access file")
 }
 
@@ -67,7 +67,7 @@ func TestRegistryAndHandlerSurviveNodeRestart(t *testing.T) {
 	}
 	require.Equal(t, http.StatusServiceUnavailable, get())
 	for range 2 {
-		kv, err := paxoskv.Start(apptest.Context(t), "registry@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.Registry(r))
+		kv, err := paxoskv.Start(apptest.Context(t), "registry@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.Size(1), paxoskv.Registry(r))
 		require.NoError(t, err)
 		require.Equal(t, http.StatusOK, get())
 		n, err := testutil.GatherAndCount(r, "paxoskv_has_quorum")

@@ -22,7 +22,7 @@ func TestJoinAcceptsIPv6Addresses(t *testing.T) {
 		paxoskv.Join("n1@::1"),
 	}
 	stores := apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("n%d@::1", i), options[i], paxoskv.Cookie("secret"),
+		return paxoskv.Start(apptest.Context(t), fmt.Sprintf("n%d@::1", i), options[i], paxoskv.InMemory(), paxoskv.Cookie("secret"),
 			storetest.LongSilence())
 	})
 	_, err := stores[1].Put(apptest.Context(t), "key", "value", paxoskv.TiedToNode("n0@::1"))

@@ -49,7 +49,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 		require.NoError(t, err)
 		defer member.Close()
 		for i := range 3 {
-			kv, err := s.start(ctx, fmt.Sprintf("leaves%d@127.0.0.1", i), paxoskv.Size(1), paxoskv.Join("stays@127.0.0.1"))
+			kv, err := s.start(ctx, fmt.Sprintf("leaves%d@127.0.0.1", i), paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Join("stays@127.0.0.1"))
 			require.NoError(t, err)
 			_, err = kv.Put(ctx, i, i)
 			require.NoError(t, err)
@@ -93,7 +93,7 @@ func TestStartCanceledWhileEPMDHangsLeavesNothing(t *testing.T) {
 				_, _ = io.Copy(io.Discard, conn)
 			}
 		}()
-		_, err := s.start(ctx, "hung@127.0.0.1")
+		_, err := s.start(ctx, "hung@127.0.0.1", paxoskv.InMemory())
 		require.ErrorIs(t, err, context.Canceled)
 	})
 }
@@ -108,7 +108,7 @@ func TestClosedStoreReleasesItsRecords(t *testing.T) {
 		return int(m.HeapAlloc)
 	}
 	ctx := apptest.Context(t)
-	kv, err := new(starter).start(ctx, "closed@127.0.0.1", paxoskv.Size(1))
+	kv, err := new(starter).start(ctx, "closed@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1))
 	require.NoError(t, err)
 	before := heap()
 	for i := range 4 {
@@ -128,7 +128,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 	require.NoError(t, err)
 	defer taken.Close()
 	leavesNothing(t, func(s *starter) {
-		first, err := s.start(ctx, "first@127.0.0.1", paxoskv.Size(1))
+		first, err := s.start(ctx, "first@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1))
 		require.NoError(t, err)
 		defer first.Close()
 		for why, option := range map[string]paxoskv.StartOption{

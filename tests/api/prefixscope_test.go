@@ -41,7 +41,7 @@ func TestDeletePrefixStaysWithinPrefixOfHandle(t *testing.T) {
 
 func TestEmptyKeepsKeysOutsidePrefixOfHandle(t *testing.T) {
 	t.Parallel()
-	n := apptest.Node(t, app.NewWith(app.Options{Size: 1}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
+	n := apptest.Node(t, app.NewWith(app.Options{Size: 1, InMemory: true}, map[string]sup.BucketOptions{"jobs": {Emptiable: true}}))
 	kv, ctx, ok := apptest.Handle(t, n).Bucket("jobs").Text(), apptest.Context(t), succeeding(t)
 	require.NoError(t, kv.WaitForBucket(ctx))
 	ok(kv.Put(ctx, "tenant/a", 1))

@@ -20,13 +20,13 @@ func metricsOf(kv *paxoskv.Store) string {
 }
 
 func TestStartOfStandbyReturnsWithTheData(t *testing.T) {
-	first := startAlone(t, "first@127.0.0.1", paxoskv.Standby())
+	first := startAlone(t, "first@127.0.0.1", paxoskv.InMemory(), paxoskv.Standby())
 	for key := range 100 {
 		_, err := first.Put(apptest.Context(t), key, "value")
 		require.NoError(t, err)
 	}
 
-	standby := startAlone(t, "standby@127.0.0.1", paxoskv.Standby(), paxoskv.NoBootstrap(), paxoskv.Join("first@127.0.0.1"))
+	standby := startAlone(t, "standby@127.0.0.1", paxoskv.InMemory(), paxoskv.Standby(), paxoskv.NoBootstrap(), paxoskv.Join("first@127.0.0.1"))
 	metrics := metricsOf(standby)
 	for _, line := range []string{"keys 100", "copied_entries_total 100", "has_seat 0", `role{role="standby"} 1`} {
 		require.Contains(t, metrics, "paxoskv_"+line+"\n")
@@ -44,7 +44,7 @@ func TestStandbyThatRestartsAsMemberIsReady(t *testing.T) {
 }
 
 func TestSeatlessNodeIsReadyAndTakesNoSeat(t *testing.T) {
-	member := startAlone(t, "member@127.0.0.1")
+	member := startAlone(t, "member@127.0.0.1", paxoskv.InMemory())
 	seatless := startAlone(t, "seatless@127.0.0.1", paxoskv.NoSeat(), paxoskv.Join("member@127.0.0.1"))
 	awaitPage(t, seatless, "/readyz?verbose", http.StatusOK, "takes no seat")
 	require.ErrorIs(t, member.Resize(apptest.Context(t), 2), paxoskv.ErrRefused)
@@ -58,7 +58,9 @@ func TestStartRefusesStandbyWithoutSeat(t *testing.T) {
 
 func TestRoleOfApplication(t *testing.T) {
 	t.Parallel()
-	for role, o := range map[string]app.Options{"standby": {Standby: true}, "seatless": {NoSeat: true}, "ordinary": {}} {
+	for role, o := range map[string]app.Options{
+		"standby": {InMemory: true, Standby: true}, "seatless": {NoSeat: true}, "ordinary": {InMemory: true},
+	} {
 		kv, err := paxoskv.Of(apptest.Node(t, app.New(o)))
 		require.NoError(t, err)
 		awaitPage(t, kv, "/metrics", http.StatusOK, `paxoskv_role{role="`+role+`"} 1`)

@@ -55,7 +55,7 @@ func TestStartKeepsKeysAcrossRestart(t *testing.T) {
 	again, err := kv.Get(ctx, "k")
 	require.NoError(t, err)
 	require.Equal(t, first.Rev, again.Rev)
-	_, err = paxoskv.Start(ctx, "start@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"))
+	_, err = paxoskv.Start(ctx, "start@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("secret"))
 	require.ErrorContains(t, err, "taken")
 }
 
@@ -77,7 +77,8 @@ func startUntilErrorHas(t *testing.T, text, name string, opts ...paxoskv.StartOp
 
 func TestStartErrorNamesUnreachablePeers(t *testing.T) {
 	address := fmt.Sprint("b@127.0.0.1:", ports.One(t))
-	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"), paxoskv.Cookie("secret"))
+	err := startUntilErrorHas(t, "connection refused; c@127.0.0.1: ", "a@127.0.0.1", paxoskv.Join(address, "c@127.0.0.1"),
+		paxoskv.InMemory(), paxoskv.Cookie("secret"))
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "1 of 3 nodes")
@@ -92,11 +93,11 @@ func TestInvalidOptionsFailImmediately(t *testing.T) {
 		app    gen.ApplicationBehavior
 		want   error
 	}{
-		"size": {paxoskv.Size(-1), app.New(app.Options{Size: -1}), paxoskv.ErrRefused},
+		"size": {paxoskv.Size(-1), app.New(app.Options{Size: -1, InMemory: true}), paxoskv.ErrRefused},
 		"default bucket that can be emptied": {paxoskv.EmptiableBuckets(bucket.DefaultBucket),
-			app.NewWith(app.Options{}, map[string]sup.BucketOptions{bucket.DefaultBucket: {Emptiable: true}}), paxoskv.ErrRefused},
-		"limits":                {paxoskv.Limits{Key: -1}, app.New(app.Options{Limits: paxoskv.Limits{Key: -1}}), driver.ErrLimits},
-		"bucket without a name": {paxoskv.Buckets(""), app.NewWith(app.Options{}, map[string]sup.BucketOptions{"": {}}), nil},
+			app.NewWith(app.Options{InMemory: true}, map[string]sup.BucketOptions{bucket.DefaultBucket: {Emptiable: true}}), paxoskv.ErrRefused},
+		"limits":                {paxoskv.Limits{Key: -1}, app.New(app.Options{InMemory: true, Limits: paxoskv.Limits{Key: -1}}), driver.ErrLimits},
+		"bucket without a name": {paxoskv.Buckets(""), app.NewWith(app.Options{InMemory: true}, map[string]sup.BucketOptions{"": {}}), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := paxoskv.Start(apptest.Context(t), "start@127.0.0.1", paxoskv.Cookie("secret"), paxoskv.DataDir(t.TempDir()), c.option)
@@ -181,7 +182,7 @@ func TestOneSeedIsEnoughToJoin(t *testing.T) {
 	nodes := []struct{ name, join, cookie string }{ // cookies as files have them
 		{"a@127.0.0.1", "a@127.0.0.1", "secret"}, {"b@127.0.0.1", "a@127.0.0.1", "secret\r\n"}, {"c@127.0.0.1", "a@127.0.0.1, c@127.0.0.1,", "secret\n"}}
 	for _, kv := range apptest.Stores(t, 3, func(i int) (*paxoskv.Store, error) {
-		return paxoskv.Start(apptest.Context(t), nodes[i].name, paxoskv.Join(nodes[i].join), paxoskv.Cookie(nodes[i].cookie))
+		return paxoskv.Start(apptest.Context(t), nodes[i].name, paxoskv.Join(nodes[i].join), paxoskv.InMemory(), paxoskv.Cookie(nodes[i].cookie))
 	}) {
 		expect.Eventually(t, "it sees all", func() bool { return len(kv.Cluster().Nodes) == 3 })
 	}
@@ -204,7 +205,7 @@ func (u until) Write(line []byte) (int, error) {
 // bootstrap, it does not without IgnoreRefusals, and its log and Start's error give the cause.
 func TestRejectedHandshakeBlocksBootstrap(t *testing.T) {
 	start := func(ctx context.Context, name, cookie string, opts ...paxoskv.StartOption) error {
-		kv, err := paxoskv.Start(ctx, name, append(opts, paxoskv.Cookie(cookie), paxoskv.Size(1))...)
+		kv, err := paxoskv.Start(ctx, name, append(opts, paxoskv.InMemory(), paxoskv.Cookie(cookie), paxoskv.Size(1))...)
 		if err == nil {
 			t.Cleanup(func() { kv.Close() })
 		}
@@ -233,7 +234,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	all := discover.Static{{Name: "tls1@127.0.0.1", Address: address(0)}, {Name: "tls2@127.0.0.1", Address: address(1)}}
 	log := new(spawn.Logs)
 	options := []paxoskv.StartOption{paxoskv.Size(2), paxoskv.Cookie("secret"), paxoskv.Discover(all), paxoskv.TLS(secure),
-		paxoskv.NoEPMD(), storetest.LongSilence(),
+		paxoskv.NoEPMD(), storetest.LongSilence(), paxoskv.InMemory(),
 		paxoskv.Allow("tls*@127.0.0.1, tls*@127.0.0.2\n"), paxoskv.Logger(slog.New(slog.NewTextHandler(log, nil)))}
 	stores := apptest.Stores(t, 2, func(i int) (*paxoskv.Store, error) {
 		return paxoskv.Start(apptest.Context(t), all[i].Name, append(options[:len(options):len(options)], paxoskv.Listen(all[i].Address))...)
@@ -249,7 +250,7 @@ func TestTLSNodesWithFixedPortsAcceptOnlyEachOther(t *testing.T) {
 	require.NoError(t, err, "the port is encrypted")
 	require.NoError(t, conn.Close())
 
-	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:6:6], paxoskv.Allow("*"), storetest.ListenOnFreePort(t))...)
+	err = startUntilErrorHas(t, "tls1@127.0.0.1: ", "other@127.0.0.1", append(options[:7:7], paxoskv.Allow("*"), storetest.ListenOnFreePort(t))...)
 	require.ErrorIs(t, err, paxoskv.ErrNoQuorum)
 }
 

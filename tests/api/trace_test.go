@@ -152,7 +152,7 @@ func TestConflictIsNoFailure(t *testing.T) {
 	spans := pathProvider{ended: make(chan string, 10)}
 	const name = "conflicts@127.0.0.1"
 	ctx, ok := apptest.Context(t), succeeding(t)
-	kv, err := paxoskv.Start(ctx, name, paxoskv.Size(1), paxoskv.Cookie("cookie"), paxoskv.Traces(spans))
+	kv, err := paxoskv.Start(ctx, name, paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("cookie"), paxoskv.Traces(spans))
 	require.NoError(t, err)
 	defer kv.Close()
 	first := ok(kv.Put(ctx, "k", 1, paxoskv.Mutable()))
@@ -173,7 +173,7 @@ func TestConflictIsNoFailure(t *testing.T) {
 func TestSpansContainNoKeysOrValues(t *testing.T) {
 	ctx := apptest.Context(t)
 	var spans strings.Builder
-	kv, err := paxoskv.Start(ctx, "spans@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("cookie"),
+	kv, err := paxoskv.Start(ctx, "spans@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("cookie"),
 		paxoskv.Logger(slog.New(slog.DiscardHandler)), paxoskv.Traces(textProvider{text: &spans}))
 	require.NoError(t, err)
 	defer kv.Close()

@@ -99,7 +99,7 @@ func leaveIntent(t *testing.T, b *bucket.Bucket, name etf.Atom) {
 func startSpare(t *testing.T, c *cluster.Cluster) *bucket.Bucket {
 	const name = "owner@127.0.0.1" // unique in the test program, so that bucket.Any finds this store
 	_, address, _ := strings.Cut(c.At(4), "@")
-	kv, err := paxoskv.Start(t.Context(), name, paxoskv.Join(c.At(1), c.At(2), c.At(3)), paxoskv.Cookie(c.Cookie()), paxoskv.NoEPMD(),
+	kv, err := paxoskv.Start(t.Context(), name, paxoskv.Join(c.At(1), c.At(2), c.At(3)), paxoskv.InMemory(), paxoskv.Cookie(c.Cookie()), paxoskv.NoEPMD(),
 		paxoskv.Listen(address), paxoskv.Logger(slog.New(slog.DiscardHandler)))
 	require.NoError(t, err)
 	t.Cleanup(func() { kv.Close() })

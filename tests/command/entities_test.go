@@ -98,7 +98,7 @@ func startGoSpareWith(t *testing.T, c *cluster.Cluster, limits paxoskv.Limits) n
 	address := func(number int) string { return c.At(number)[strings.Index(c.At(number), "@")+1:] }
 	quiet := slog.New(slog.DiscardHandler)
 	options := node.Options{System: node.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3, Limits: limits, Logger: quiet})}}
+		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3, InMemory: true, Limits: limits, Logger: quiet})}}
 	wire, n, err := dist.Start(context.Background(), c.Name(4), options,
 		dist.Options{Cookie: c.Cookie(), EPMD: dist.EPMD{Off: true}, Listen: address(4), Silence: c.Silence(), Log: quiet})
 	require.NoError(t, err)

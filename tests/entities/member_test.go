@@ -32,7 +32,7 @@ type memberConfig struct {
 
 func startMember(t *testing.T, c memberConfig, logs io.Writer) *goDriver {
 	log := slog.New(slog.NewTextHandler(logs, nil)).With("on", c.Name)
-	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Logger: log})}}
+	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{InMemory: true, Logger: log})}}
 	o.System.DisableAnonMetrics = true
 	_, n, err := dist.Start(t.Context(), c.Name, o, dist.Options{Cookie: c.Cookie, Connect: c.Peers,
 		EPMD: dist.EPMD{Port: c.EPMD, NoServe: true}, Silence: erlclient.PatientSilence, Log: log})

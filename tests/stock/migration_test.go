@@ -64,7 +64,7 @@ func startProgram(config programConfig) (_ any, err error) {
 		return nil, err
 	}
 	o := node.Options{Listeners: []node.Listener{{Listen: config.Port}}, System: node.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Join: a, Logger: slog.Default()})}}
+		Applications: []gen.ApplicationBehavior{app.New(app.Options{InMemory: true, Join: a, Logger: slog.Default()})}}
 	p := new(Program)
 	if config.Migrated {
 		p.node, err = dist.StartNode(config.Name, cookie, o)

@@ -42,7 +42,9 @@ type member struct {
 func (n *network) members(kinds string, change ...func(*node.Options)) (all []member) {
 	n.t.Helper()
 	for i, kind := range strings.Fields(kinds) {
-		withStore := func(o *node.Options) { o.Applications = []gen.ApplicationBehavior{app.New(app.Options{})} }
+		withStore := func(o *node.Options) {
+			o.Applications = []gen.ApplicationBehavior{app.New(app.Options{InMemory: true})}
+		}
 		var m member
 		if kind == "stock" {
 			m.host = n.stock(names[i], append(change, withStore)...)
@@ -286,7 +288,7 @@ func TestKeysCanBeTiedToNodeBehindProxy(t *testing.T) {
 	n := newNetwork(t)
 	ordered := apptest.KeepOrder // ergo closes a proxy connection on which messages are reordered
 	h := n.stock(a, ordered, func(o *node.Options) {
-		o.Applications, o.Proxy.Accept = []gen.ApplicationBehavior{app.New(app.Options{Size: 1})}, true
+		o.Applications, o.Proxy.Accept = []gen.ApplicationBehavior{app.New(app.Options{Size: 1, InMemory: true})}, true
 	})
 	kv, err := paxoskv.Of(h.Node)
 	require.NoError(t, err)
@@ -322,7 +324,9 @@ func TestJoinDialsSeedUntilItRuns(t *testing.T) {
 	n := newNetwork(t)
 	var all []member
 	for _, name := range []string{c, b, a} {
-		h := n.stock(name, func(o *node.Options) { o.Applications = []gen.ApplicationBehavior{app.New(app.Options{Join: a})} })
+		h := n.stock(name, func(o *node.Options) {
+			o.Applications = []gen.ApplicationBehavior{app.New(app.Options{InMemory: true, Join: a})}
+		})
 		kv, err := paxoskv.Of(h.Node)
 		require.NoError(t, err)
 		all = append(all, member{h, kv})

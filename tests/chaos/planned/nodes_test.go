@@ -93,7 +93,7 @@ func (w *world) launch(n *node) *node {
 	n.clockOffset = w.nextClockOffset(n.role)
 	switch n.role {
 	case standalone:
-		program, args = w.programs.node, append(w.storeFlags(n), "--no-shell", n.name)
+		program, args = w.programs.node, append(w.storeFlags(n), fmt.Sprint("--in-memory=", !*disk), "--no-shell", n.name)
 		env = append(env, "NOTIFY_SOCKET="+w.listenForReadiness(n))
 	case embedded:
 		way := []string{"close", "hosts", "store"}[launch%3]

@@ -74,7 +74,7 @@ func (n *Node) start() (err error) {
 	n.wire, n.node, err = dist.Start(context.Background(), c.Name, options, dist.Options{
 		Cookie: c.Cookie, Listen: c.Listen, Addresses: c.Addresses,
 		EPMD: dist.EPMD{Off: c.EPMD == 0, Port: c.EPMD, NoServe: true}, Log: n.log,
-		Silence: c.Silence,
+		Silence: c.Silence, Plaintext: true,
 	})
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (n *Node) start() (err error) {
 
 // serveHTTP starts the server of the flag --http, if the configuration has an address.
 func (n *Node) serveHTTP() error {
-	server, err := web.Listen(n.config.HTTP, web.Access{WriteToken: n.config.WriteToken})
+	server, err := web.Listen(n.config.HTTP, web.Access{WriteToken: n.config.WriteToken, Plaintext: true})
 	if server != nil {
 		server.Serve(web.Handler(bucket.OfNode(n.node), web.Options{WriteToken: n.config.WriteToken}), n.log)
 	}

@@ -57,7 +57,7 @@ func TryNode(t testing.TB, apps ...gen.ApplicationBehavior) (node.Node, error) {
 // Store starts a single-node cluster and waits for a quorum.
 func Store(t testing.TB) node.Node {
 	t.Helper()
-	n := Node(t, app.New(app.Options{Size: 1}))
+	n := Node(t, app.New(app.Options{Size: 1, InMemory: true}))
 	Handle(t, n)
 	return n
 }

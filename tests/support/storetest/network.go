@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,13 +21,25 @@ var NodeNames = []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1", "d@127.0.0
 type Network struct {
 	t     testing.TB
 	ports []int
+	// dir is the parent of the data directories; empty for in-memory nodes.
+	dir string
 }
 
-func NewNetwork(t testing.TB) Network { return Network{t, ports.Free(t, len(NodeNames))} }
+func NewNetwork(t testing.TB) Network { return Network{t: t, ports: ports.Free(t, len(NodeNames))} }
+
+// Persistent returns the network with a data directory for each node.
+func (n Network) Persistent() Network {
+	n.dir = n.t.TempDir()
+	return n
+}
 
 // TryStart starts node i, which joins the members.
 func (n Network) TryStart(i int, opts ...paxoskv.StartOption) (*paxoskv.Store, error) {
-	all := []paxoskv.StartOption{paxoskv.Cookie("secret"), LongSilence(),
+	storage := paxoskv.InMemory()
+	if n.dir != "" {
+		storage = paxoskv.DataDir(filepath.Join(n.dir, NodeNames[i]))
+	}
+	all := []paxoskv.StartOption{storage, paxoskv.Cookie("secret"), LongSilence(),
 		paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", n.ports[i]))}
 	for member, name := range NodeNames[:3] {
 		all = append(all, paxoskv.Join(fmt.Sprint(name, ":", n.ports[member])))
