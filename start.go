@@ -25,6 +25,9 @@ import (
 // first, Start stops the node and returns an error that lists the unreachable nodes and the causes.
 // After Start has returned, ctx has no effect: call Close to stop the node.
 //
+// Every node needs one of the options [DataDir], [InMemory] and [NoSeat]. A node whose HOST is not
+// a loopback address also needs [TLS] or [Plaintext].
+//
 // With the [Standby] option, Start also waits until the node has the data. With [Entities], it
 // waits until they can be called.
 //
@@ -52,9 +55,22 @@ func Start(ctx context.Context, name string, opts ...StartOption) (*Store, error
 	return s, nil
 }
 
-func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err error) {
+// check returns the errors of the options, and of the choice of storage.
+func (o *startOptions) check() error {
 	if o.err != nil {
-		return nil, o.err
+		return o.err
+	}
+	choice := boot.Storage{DataDir: o.node.DataDir, InMemory: o.inMemory, NoSeat: o.node.Store.NoSeat}
+	names := boot.StorageNames{DataDir: "paxoskv.DataDir(dir)", InMemory: "paxoskv.InMemory()", NoSeat: "paxoskv.NoSeat()"}
+	if err := choice.Check(names); err != nil {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return nil
+}
+
+func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err error) {
+	if err := o.check(); err != nil {
+		return nil, err
 	}
 	o.node.Store.Logger = logqueue.Wrap(o.node.Store.Logger)
 	o.node.Links.Log = o.node.Store.Logger // one queue keeps the lines in order
@@ -66,7 +82,7 @@ func (o *startOptions) run(ctx context.Context, name string) (_ *Store, err erro
 	}
 	// A cookie read from a file often has a trailing newline. Nodes of releases 0.1 and 0.2 treat
 	// the newline as part of the cookie, so the untrimmed form is accepted too.
-	if links := &o.node.Links; cookie.Line(links.Cookie) != links.Cookie && cookie.Line(links.Cookie) != "" {
+	if links := &o.node.Links; cookie.Line(links.Cookie) != links.Cookie {
 		links.FormerCookies = append(links.FormerCookies, links.Cookie)
 		links.Cookie = cookie.Line(links.Cookie)
 	}

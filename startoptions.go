@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -123,8 +124,8 @@ func Standby() StartOption {
 }
 
 // NoSeat keeps the node from becoming a member and from bootstrapping a cluster, so that it needs
-// no memory for the data. It serves requests through the members. A member that restarts with this
-// option keeps its seat. Together with Standby, Start returns ErrRefused.
+// no memory or disk for the data. It serves requests through the members. A member that restarts
+// with this option keeps its seat. Together with Standby, Start returns ErrRefused.
 func NoSeat() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.NoSeat = true })
 }
@@ -144,15 +145,26 @@ func ScrubInterval(d time.Duration) StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.ScrubInterval = d })
 }
 
-// Cookie sets the shared secret with which the nodes authenticate each other.
+// Cookie sets the shared secret with which the nodes authenticate each other. Use a long random
+// value. Start refuses an empty one.
 func Cookie(secret string) StartOption {
-	return startOption(func(o *startOptions) { o.node.Links.Cookie = secret })
+	return startOption(func(o *startOptions) {
+		if strings.TrimSpace(secret) == "" {
+			o.refuse("Cookie is empty; pass the cluster's secret, or omit the option to use the file .erlang.cookie")
+		}
+		o.node.Links.Cookie = secret
+	})
 }
 
 // TLS enables mutual TLS between nodes. Each side presents a certificate for the host in its node
 // name, so c needs Certificates, RootCAs and ClientCAs. dist.LoadTLS loads them from files.
 func TLS(c *tls.Config) StartOption {
-	return startOption(func(o *startOptions) { o.node.Links.TLS = c })
+	return startOption(func(o *startOptions) {
+		if c == nil {
+			o.refuse("TLS is nil; pass a configuration, such as that of dist.LoadTLS, or omit the option")
+		}
+		o.node.Links.TLS = c
+	})
 }
 
 // Plaintext lets the node listen beyond loopback without TLS, for other nodes and for [HTTP].
@@ -166,6 +178,9 @@ func Plaintext() StartOption {
 // host whose name starts with db.
 func Allow(nodes ...string) StartOption {
 	return startOption(func(o *startOptions) {
+		if len(nodes) == 0 || slices.ContainsFunc(nodes, func(list string) bool { return len(typed.List(list)) == 0 }) {
+			o.refuse("Allow is empty or has an empty entry; list the nodes, or omit the option to allow all nodes with the cookie")
+		}
 		o.node.Links.AllowNodes = append(o.node.Links.AllowNodes, splitNodeLists(nodes)...)
 	})
 }
@@ -176,13 +191,17 @@ func Allow(nodes ...string) StartOption {
 // docs/operating/security.md describes the format.
 func AllowFile(path string) StartOption {
 	return startOption(func(o *startOptions) {
-		o.node.Links.AllowFile = cmp.Or(path, ".") // an empty path must fail, and not allow every node
+		if path == "" {
+			o.refuse("AllowFile is empty; pass the path of the list, or omit the option to allow all nodes with the cookie")
+		}
+		o.node.Links.AllowFile = path
 	})
 }
 
 // Listen sets the address, "host:port", for connections from other nodes. The default is the host
 // in the node name and any free port. If that host is this machine's hostname and /etc/hosts maps
-// it only to a loopback address, as on Debian, the node listens on all addresses.
+// it only to a loopback address, as on Debian, the node listens on all addresses. Any address but
+// loopback needs [TLS] or [Plaintext].
 func Listen(addr string) StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.Listen = addr })
 }
@@ -193,13 +212,18 @@ func NoEPMD() StartOption {
 	return startOption(func(o *startOptions) { o.node.Links.EPMD.Fixed = true })
 }
 
-// DataDir sets the directory in which the node persists its records. Without it, records are kept
-// in memory, and a restarted node fetches them from the other members.
+// DataDir sets the directory in which the node persists its records, and creates it if necessary.
+// Use an absolute path, so that a start from another working directory finds the data.
 //
 // The directory belongs to one node name. Never start a member from an older copy of it, or two
 // nodes from one directory: a member that forgets its votes can let a key change its value.
 func DataDir(dir string) StartOption {
-	return startOption(func(o *startOptions) { o.node.DataDir = dir })
+	return startOption(func(o *startOptions) {
+		if strings.TrimSpace(dir) == "" {
+			o.refuse("DataDir is empty; pass a directory, or replace the option with InMemory")
+		}
+		o.node.DataDir = dir
+	})
 }
 
 // InMemory makes the node keep its records only in memory. A restarted node fetches them from the
@@ -252,6 +276,9 @@ func (l Limits) start(o *startOptions) { o.node.Store.Limits = driver.Limits(l) 
 // docs/operating/security.md.
 func FormerCookies(secrets ...string) StartOption {
 	return startOption(func(o *startOptions) {
+		if slices.ContainsFunc(secrets, func(secret string) bool { return strings.TrimSpace(secret) == "" }) {
+			o.refuse("FormerCookies has an empty cookie; omit it")
+		}
 		o.node.Links.FormerCookies = append(o.node.Links.FormerCookies, secrets...)
 	})
 }

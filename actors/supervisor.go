@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -142,10 +143,10 @@ type run struct {
 func (r *run) prepare() (reason string, err error) {
 	r.storeMade, r.exited = bucket.Made(), make(chan struct{}, 1)
 	r.store, err = bucket.OfProcess(r.p)
-	if err == nil {
-		err = r.err
-	}
 	if err != nil {
+		return err.Error(), err
+	}
+	if err := r.check(); err != nil {
 		return err.Error(), err
 	}
 	for _, c := range r.children {
@@ -162,6 +163,19 @@ func (r *run) prepare() (reason string, err error) {
 		r.store.MarkClusterService()
 	}
 	return "", nil
+}
+
+// check returns why the supervisor must not start. A store that lacks this supervisor fails, so
+// that its calls return the cause.
+func (r *run) check() error {
+	if !r.runsStore {
+		return r.err
+	}
+	err := cmp.Or(r.err, checkCookie(r.p))
+	if err != nil && r.store.LacksClusterService() {
+		r.store.Driver.Fail(err)
+	}
+	return err
 }
 
 // handleNext waits for one event and handles it. Like the other methods of run that return a

@@ -3,8 +3,8 @@
 // paxoskv.Start.
 //
 //	wire, n, err := dist.Start(ctx, "a@10.0.0.1", node.Options{
-//		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 3})},
-//	}, dist.Options{Cookie: cookie})
+//		Applications: []gen.ApplicationBehavior{app.New(app.Options{DataDir: "/var/lib/myapp"})},
+//	}, dist.Options{Cookie: cookie, TLS: tlsConfig})
 //	...
 //	kv, err := paxoskv.Of(n)
 //

@@ -6,15 +6,17 @@
 //
 // An existing ergo program replaces ergo.StartNode, and keeps its actors and options:
 //
-//	n, err := dist.StartNode("a@127.0.0.1", "secret", node.Options{})
+//	n, err := dist.StartNode("a@127.0.0.1", cookie, node.Options{})
 //
 // With Start, every Erlang term passes through unchanged, and no peer or network fault blocks an
 // actor:
 //
-//	wire, n, err := dist.Start(ctx, "a@127.0.0.1", node.Options{}, dist.Options{Cookie: "secret"})
+//	wire, n, err := dist.Start(ctx, "a@127.0.0.1", node.Options{}, dist.Options{Cookie: cookie})
 //	...
 //	wire.Connect("b@127.0.0.1")  // dials now, and redials whenever the connection is down
 //	events := wire.Subscribe()   // connection up and down events, in order
+//
+// Both refuse an empty cookie. A node that listens beyond loopback needs TLS or Options.Plaintext.
 //
 // Start combines New, Plug, node.StartWithContext and Attach. An application that starts its own
 // node calls them individually. Processes find their node's Wire in their environment, under

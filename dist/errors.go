@@ -1,10 +1,16 @@
 package dist
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 var (
 	// ErrOptions reports invalid Options.
 	ErrOptions = errors.New("dist: invalid options")
+	// ErrPlaintext reports a listener beyond loopback with neither TLS nor Options.Plaintext. It
+	// wraps ErrOptions.
+	ErrPlaintext = fmt.Errorf("%w: a listener beyond loopback has no TLS", ErrOptions)
 	// ErrName reports a malformed node name, or an attempt to connect to this node's own name.
 	ErrName = errors.New("dist: invalid node name")
 	// ErrNameTaken reports that another running node with this name is registered with EPMD or

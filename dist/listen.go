@@ -165,8 +165,12 @@ func (w *Wire) listenAt(ctx context.Context, e *endpoint, host string, port int,
 	if err != nil {
 		return fmt.Errorf("dist: listen: %w", err)
 	}
+	everywhere := !exact && standsForMachine(host, ips)
+	if err := w.checkEncryption(e, host, ips, everywhere); err != nil {
+		return err
+	}
 	var l multiListener
-	if !exact && standsForMachine(host, ips) {
+	if everywhere {
 		if l, err = listenInRange([]string{""}, port, e.lastPort); err == nil {
 			w.log.Info("listening on all interfaces: the host name resolves only to loopback",
 				"host", host, "resolved", ips[0], "hint", "restrict it with Options.Listen (--listen)")
@@ -188,6 +192,25 @@ func (w *Wire) listenAt(ctx context.Context, e *endpoint, host string, port int,
 	}
 	e.sockets = l
 	return nil
+}
+
+// checkEncryption returns ErrPlaintext if other machines could connect to an endpoint without TLS,
+// and the options do not permit that. The endpoint listens on ips, or on all interfaces if
+// everywhere is set.
+func (w *Wire) checkEncryption(e *endpoint, host string, ips []string, everywhere bool) error {
+	if w.opts.Plaintext || w.opts.TLS != nil || e.policy.tls != nil || !everywhere && !slices.ContainsFunc(ips, isExternal) {
+		return nil
+	}
+	step := "set TLS (--tls-cert, --tls-key and --tls-ca), or Plaintext (--plaintext) if the network is private"
+	if w.opts.DropIn {
+		step = "start the node with dist.Start and dist.Options{Cookie: cookie, DropIn: true}, " +
+			"and set its field TLS, or Plaintext if the network is private"
+	}
+	if everywhere {
+		return fmt.Errorf("%w: %s is this machine's name, so the node listens on all interfaces; %s; "+
+			"for a node that only this machine uses, put 127.0.0.1 into its name instead", ErrPlaintext, host, step)
+	}
+	return fmt.Errorf("%w: the network could read and change all traffic at %s; %s", ErrPlaintext, host, step)
 }
 
 func (w *Wire) warnIfLoopbackOnly() {

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/paxoskv/paxoskv/dist/epmd"
@@ -16,7 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/status/logqueue"
 )
 
-// Options configure a Wire. Only Cookie is required.
+// Options configure a Wire. Cookie is required, and beyond loopback also TLS or Plaintext.
 type Options struct {
 	// Cookie is the shared secret of the cluster.
 	Cookie string
@@ -91,8 +92,6 @@ type Options struct {
 	DropIn bool
 	// Log is the logger of this package; default slog.Default(). If it blocks, lines are dropped.
 	Log *slog.Logger
-
-	allowEmptyCookie bool // set by StartNode, because ergo accepts an empty cookie
 }
 
 // EPMD configures the use of EPMD, the Erlang port mapper.
@@ -123,10 +122,25 @@ const (
 	defaultPark      = 64 << 20
 )
 
+// checkProtection rejects the empty values that an unset variable produces, which would admit any
+// node.
+func (o Options) checkProtection() error {
+	isBlank := func(cookie string) bool { return strings.TrimSpace(cookie) == "" }
+	switch {
+	case isBlank(o.Cookie):
+		return fmt.Errorf("%w: the cookie is empty, so anyone could connect; give all nodes the same random cookie", ErrOptions)
+	case slices.ContainsFunc(o.FormerCookies, isBlank):
+		return fmt.Errorf("%w: FormerCookies has an empty cookie, so anyone could connect; omit it", ErrOptions)
+	case o.AllowNodes != nil && len(o.AllowNodes) == 0 && o.AllowFile == "":
+		return fmt.Errorf("%w: AllowNodes is an empty list; list the nodes, or leave it nil to allow all nodes with the cookie", ErrOptions)
+	}
+	return nil
+}
+
 // withDefaults fills in defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
-	if o.Cookie == "" && !o.allowEmptyCookie || slices.Contains(o.FormerCookies, "") {
-		return o, fmt.Errorf("%w: no cookie: Cookie and each of FormerCookies must be non-empty", ErrOptions)
+	if err := o.checkProtection(); err != nil {
+		return o, err
 	}
 	if o.DropIn && o.Plain != nil {
 		return o, fmt.Errorf("%w: Plain has no effect with DropIn, which decodes every message; set only one of them", ErrOptions)

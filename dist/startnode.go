@@ -13,6 +13,9 @@ import (
 // StartNode replaces ergo.StartNode. The node's processes behave as on ergo's own network stack;
 // see Options.DropIn. Its Wire is in the environment, under EnvKey. To set further Options, call
 // Start with Options.DropIn instead.
+//
+// Unlike ergo, it refuses an empty cookie, and a listener beyond loopback without TLS. On a private
+// network, Start with Options.Plaintext permits such a listener.
 func StartNode(name string, cookie string, options node.Options) (node.Node, error) {
 	return StartNodeWithContext(context.Background(), name, cookie, options)
 }
@@ -20,7 +23,7 @@ func StartNode(name string, cookie string, options node.Options) (node.Node, err
 // StartNodeWithContext replaces ergo.StartNodeWithContext. It is StartNode for a node that stops
 // when ctx is done.
 func StartNodeWithContext(ctx context.Context, name string, cookie string, options node.Options) (node.Node, error) {
-	_, n, err := Start(ctx, name, options, Options{Cookie: cookie, DropIn: true, allowEmptyCookie: true})
+	_, n, err := Start(ctx, name, options, Options{Cookie: cookie, DropIn: true})
 	return n, err
 }
 

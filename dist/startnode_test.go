@@ -323,11 +323,23 @@ func TestFastSenderWaitsForQueue(t *testing.T) {
 func TestStartNodeWithContextStopsWithContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	n, err := dist.StartNodeWithContext(ctx, newNodeName(), "", node.Options{StaticRoutesOnly: true})
-	require.NoError(t, err, "ergo accepts an empty cookie")
+	n, err := dist.StartNodeWithContext(ctx, newNodeName(), "secret", node.Options{StaticRoutesOnly: true})
+	require.NoError(t, err)
 	require.Equal(t, "2.2.4", n.Env(node.EnvKeyVersion).(node.Version).Release)
 	_, err = n.ApplicationInfo("erlang")
 	require.NoError(t, err)
 	cancel()
 	require.NoError(t, n.WaitWithTimeout(patience))
+}
+
+// ergo.StartNode accepts both.
+func TestStartNodeRefusesUnprotectedNode(t *testing.T) {
+	_, err := dist.StartNode(newNodeName(), "", node.Options{StaticRoutesOnly: true})
+	require.ErrorIs(t, err, dist.ErrOptions)
+	require.ErrorContains(t, err, "the cookie is empty")
+
+	listeners := []node.Listener{{Hostname: "127.0.0.1"}, {Hostname: "0.0.0.0"}}
+	_, err = dist.StartNode(newNodeName(), "secret", node.Options{StaticRoutesOnly: true, Listeners: listeners})
+	require.ErrorIs(t, err, dist.ErrPlaintext)
+	require.ErrorContains(t, err, "dist.Start and dist.Options{Cookie: cookie, DropIn: true}")
 }

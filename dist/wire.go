@@ -117,9 +117,6 @@ func New(o Options) (*Wire, error) {
 		return nil, err
 	}
 	w.outbound.flags = w.announced(node.Flags{})
-	if o.Cookie == "" {
-		w.log.Warn("the cookie is empty; any node that reaches this one can connect", "hint", "set a long random cookie")
-	}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	w.overflow.limit, w.overflow.stats, w.overflow.room, w.overflow.process = o.ParkBytes, &w.stats, w.mailboxRoom, w.process
 	w.table.entries = make(map[string]*peerState)

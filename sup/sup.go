@@ -42,6 +42,8 @@
 package sup
 
 import (
+	"cmp"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -58,15 +60,14 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 )
 
-// Options configures a node's store. The zero value describes an in-memory node of a three-member
-// cluster that logs nothing.
+// Options configures a node's store. It needs one of DataDir, InMemory and NoSeat.
 type Options struct {
 	// Size is the number of members of a new cluster; 0 means 3.
 	Size int
-	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir); ""
-	// keeps them in memory.
+	// DataDir is the directory in which the node persists its records (see paxoskv.DataDir).
 	DataDir string
-	// InMemory makes the node keep its records only in memory (see paxoskv.InMemory).
+	// InMemory makes the node keep its records only in memory (see paxoskv.InMemory). It excludes
+	// DataDir.
 	InMemory bool
 	// Join names nodes to stay connected to, separated by commas. One node of the cluster is
 	// enough, because the store finds and redials the members by itself. It may be empty if the
@@ -85,7 +86,7 @@ type Options struct {
 	NoSeat bool
 	// Limits bounds the size of entries and the node's memory use.
 	Limits paxoskv.Limits
-	// Logger receives the store's log; nil disables logging.
+	// Logger receives the store's log; nil means slog.Default().
 	Logger *slog.Logger
 	// HandoverTimeout limits how long a clean stop waits for other nodes (see
 	// paxoskv.HandoverTimeout); 0 means 20 s, and a negative value disables the wait.
@@ -153,10 +154,16 @@ func BucketWith(name string, o BucketOptions) gen.SupervisorBehavior {
 }
 
 // Cluster returns a supervisor for the node's cluster service and monitor. It fails to start if the
-// node already runs them.
+// node already runs them, if the options are invalid, or if the node's cookie is empty. Ergo cannot
+// return the error of a supervisor's child, so it is logged, and paxoskv.Store.Err returns it.
 func Cluster(o Options) gen.SupervisorBehavior {
+	choice := boot.Storage{DataDir: o.DataDir, InMemory: o.InMemory, NoSeat: o.NoSeat}
+	names := boot.StorageNames{DataDir: "Options.DataDir", InMemory: "Options.InMemory", NoSeat: "Options.NoSeat"}
+	if err := choice.Check(names); err != nil {
+		return actors.RefusedCluster(fmt.Errorf("%w: %w", paxoskv.ErrRefused, err))
+	}
 	return actors.Cluster(driver.Options{Size: o.Size, DataDir: o.DataDir, Join: typed.List(o.Join),
 		IgnoreRefusals: o.IgnoreRefusals, NoBootstrap: o.NoBootstrap, Standby: o.Standby, NoSeat: o.NoSeat,
-		Limits: driver.Limits(o.Limits), Logger: o.Logger, HandoverTimeout: o.HandoverTimeout, Traces: o.Traces,
-		ScrubInterval: o.ScrubInterval, OnStart: boot.Embedded(o.Discover, o.Registry)})
+		Limits: driver.Limits(o.Limits), Logger: cmp.Or(o.Logger, slog.Default()), HandoverTimeout: o.HandoverTimeout,
+		Traces: o.Traces, ScrubInterval: o.ScrubInterval, OnStart: boot.Embedded(o.Discover, o.Registry)})
 }

@@ -39,6 +39,9 @@ func localCommand(cfg *config.Config) *cobra.Command {
 			if !c.Flags().Changed("log-level") {
 				cfg.LogLevel = slog.LevelWarn // keep the interactive session quiet; its commands show the cluster's state
 			}
+			if err := cfg.CheckStorage(true); err != nil {
+				return err
+			}
 			if err := loadCookie(cfg); err != nil {
 				return err
 			}

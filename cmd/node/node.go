@@ -49,6 +49,8 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
+	} else if errors.Is(err, dist.ErrPlaintext) {
+		return nil, fmt.Errorf("%w: %w", config.ErrUsage, err)
 	} else if err != nil {
 		return nil, err
 	}

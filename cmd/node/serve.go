@@ -51,6 +51,9 @@ script from a pipe. The argument names the node:
   _          the same, with the lowest free number, starting at 1
   NAME@HOST  this name; it connects to the nodes in --join
 
+A node needs one of --data-dir, --in-memory and --no-seat, except that a NUMBER or _ on loopback is in memory by
+default. To listen beyond loopback, it needs TLS or --plaintext.
+
 The exit status is 0 on success, 1 if the node failed or could not start, 2 for a usage error, and 3 if a command of
 a script failed and --stop-on-error is given. The help of each command has its own statuses.
 
@@ -76,6 +79,9 @@ func nodeCommand(cfg *config.Config) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			number, err := parseNodeArg(c, cfg, args[0])
 			if err != nil {
+				return err
+			}
+			if err := cfg.CheckStorage(cfg.Child || number != unnumbered && cfg.IsOnLoopback()); err != nil {
 				return err
 			}
 			if err := loadCookie(cfg); err != nil {

@@ -31,7 +31,7 @@ type soleMember struct {
 func startSoleMember(t *testing.T, opts ...paxoskv.StartOption) soleMember {
 	const name = "member@127.0.0.1"
 	port := ports.One(t)
-	kv, err := paxoskv.Start(apptest.Context(t), name, append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"),
+	kv, err := paxoskv.Start(apptest.Context(t), name, append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.InMemory(), paxoskv.Cookie("secret"),
 		storetest.LongSilence(), paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", port))}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = kv.Close() })
@@ -41,7 +41,7 @@ func startSoleMember(t *testing.T, opts ...paxoskv.StartOption) soleMember {
 }
 
 func (m soleMember) optionsOfSpare(opts []paxoskv.StartOption) []paxoskv.StartOption {
-	return append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.Cookie("secret"), storetest.LongSilence(),
+	return append([]paxoskv.StartOption{paxoskv.Size(1), paxoskv.InMemory(), paxoskv.Cookie("secret"), storetest.LongSilence(),
 		paxoskv.NoEPMD(), storetest.ListenOnFreePort(m.t), paxoskv.Join(m.seed), paxoskv.NoBootstrap()}, opts...)
 }
 
@@ -121,14 +121,12 @@ func TestStartRefusesInvalidPeerProtection(t *testing.T) {
 	replaceFile(t, dir+"/empty")
 	replaceFile(t, dir+"/malformed", "no-host")
 	for name, option := range map[string]paxoskv.StartOption{
-		"allow file without a path": paxoskv.AllowFile(""),
-		"missing allow file":        paxoskv.AllowFile(dir + "/missing"),
-		"empty allow file":          paxoskv.AllowFile(dir + "/empty"),
-		"malformed allow file":      paxoskv.AllowFile(dir + "/malformed"),
-		"empty former cookie":       paxoskv.FormerCookies(""),
+		"missing allow file":   paxoskv.AllowFile(dir + "/missing"),
+		"empty allow file":     paxoskv.AllowFile(dir + "/empty"),
+		"malformed allow file": paxoskv.AllowFile(dir + "/malformed"),
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := paxoskv.Start(apptest.Context(t), "member@127.0.0.1", paxoskv.Size(1), paxoskv.Cookie("secret"),
+			_, err := paxoskv.Start(apptest.Context(t), "member@127.0.0.1", paxoskv.InMemory(), paxoskv.Size(1), paxoskv.Cookie("secret"),
 				paxoskv.NoEPMD(), storetest.ListenOnFreePort(t), option)
 			require.ErrorIs(t, err, dist.ErrOptions)
 		})

@@ -56,6 +56,12 @@ func (h *hosts) run(machine int, args ...string) *spawn.Process {
 	return p
 }
 
+// serve starts an in-memory node on a machine.
+func (h *hosts) serve(machine int, name string, flags ...string) *spawn.Process {
+	h.t.Helper()
+	return h.run(machine, append([]string{name, "--in-memory", "--no-shell"}, flags...)...)
+}
+
 // healthy waits until the doctor of a machine finds nothing, and there are so many nodes.
 func (h *hosts) healthy(machine, nodes int, at string) {
 	h.t.Helper()

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -44,19 +43,16 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("emptiable-bucket", "start these `BUCKET,...` and allow the empty command on them", bucketNames(&c.Emptiable))
 	f.Func("limits", "set limits as `NAME=SIZE,...`, where NAME is one of "+strings.Join(limitNames, ", ")+
 		"; stored is the quota for the data, and cache the memory for values on disk; see docs/reference/limits.md", c.setLimits)
-	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md",
-		func(s string) error { return errors.Join(path(&c.DataDir)(s), errorIf(c.DataDir == "", "it is empty")) })
+	f.Func("data-dir", "store data in `DIR`; see docs/operating/persistence.md", path(&c.DataDir))
 	f.BoolVar(&c.InMemory, "in-memory", false, "keep data only in memory, and lose it when a majority of the members is down (default with local, and for a NUMBER on loopback)")
 	f.BoolVar(&c.Plaintext, "plaintext", false, "listen beyond loopback without TLS, for nodes and for --http; only for a private network; see docs/operating/security.md")
 	Duration(f, &c.ScrubInterval, "scrub-interval", driver.DefaultScrubInterval,
 		"verify all data in --data-dir at least once per `TIME`, such as 1d; see docs/operating/disk-failure.md")
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
 	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/operating/monitoring.md", c.setHTTP)
-	f.StringVar(&c.Web.Token, "http-token", "", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate")
-	f.StringVar(&c.Web.WriteToken, "http-write-token", "", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/guides/http.md (default off)")
-	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/operating/http-access.md", func(s string) error {
-		return errors.Join(path(&c.Web.AccessFile)(s), errorIf(c.Web.AccessFile == "", "it is empty"))
-	})
+	f.Func("http-token", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate", secret(&c.Web.Token))
+	f.Func("http-write-token", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/guides/http.md (default off)", secret(&c.Web.WriteToken))
+	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/operating/http-access.md", path(&c.Web.AccessFile))
 	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/operating/http-access.md", path(&c.Web.Cert))
 	f.Func("http-tls-key", "`FILE` with the private key of that certificate", path(&c.Web.Key))
 	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
@@ -76,9 +72,7 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
 	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
 	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/operating/security.md",
-		func(s string) error {
-			return errors.Join(path(&c.AllowFile)(s), errorIf(c.AllowFile == "", "it is empty"))
-		})
+		path(&c.AllowFile))
 	Duration(f, &c.HandoverTimeout, "handover-timeout", driver.DefaultHandoverTimeout,
 		"longest `TIME` for which a stopping member waits while other nodes need it; see docs/operating/restart.md")
 	setPort, setListenPort := c.portSetters()
@@ -126,9 +120,10 @@ func number(into *int, from, to int) func(string) error {
 	}
 }
 
-// path returns a flag parser for a file or directory name. It strips the quotes and spaces that
-// environment files may leave, and expands ~/, which shells expand only at the start of a word. A
-// name that exists is used verbatim, because older versions created directories with such names.
+// path returns a flag parser for a file or directory name, which must not be empty. It strips the
+// quotes and spaces that environment files may leave, and expands ~/, which shells expand only at
+// the start of a word. A name that exists is used verbatim, because older versions created
+// directories with such names.
 func path(into *string) func(string) error {
 	return func(s string) error {
 		*into = s
@@ -140,7 +135,7 @@ func path(into *string) func(string) error {
 		if home, err := os.UserHomeDir(); inHome && err == nil {
 			*into = filepath.Join(home, below)
 		}
-		return nil
+		return errorIf(*into == "", "it is empty")
 	}
 }
 

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -192,7 +193,7 @@ func New(n Core, name string, l Listener) *Driver {
 	d.ctx, d.cancel = context.WithCancelCause(context.Background())
 	proposerID := paxos.NodeID{Name: name, Incarnation: drawIncarnation()}
 	d.id.Store(&identity{proposerID, proposerID})
-	d.log.Store(slog.New(slog.DiscardHandler))
+	d.log.Store(logqueue.Wrap(slog.Default())) // until Attach, which a refused start never reaches
 	d.peers = d.newPeers()
 	d.Clocks = d.newClocks()
 	d.combiner.notFull.L = &d.combiner.mu
@@ -272,9 +273,7 @@ func (d *Driver) Attach(p gen.Process, o Options, onChange func()) error {
 	o.Timing.ShortReplies = d.peers.Transport().Features().LimitsFrames
 	o.Timing.CacheBytes = limits.Cache - limits.ReadCacheBytes()
 	o.Timing.FoundBytes = limits.foundBytes()
-	if o.Logger != nil {
-		d.log.Store(logqueue.Wrap(o.Logger))
-	}
+	d.log.Store(logqueue.Wrap(cmp.Or(o.Logger, slog.New(slog.DiscardHandler))))
 	if o.Traces != nil {
 		d.tracer.Store(tracing.New(o.Traces))
 	}
