@@ -113,8 +113,7 @@ func (s *supervisor) ProcessLoop(ps gen.ProcessState, started chan<- bool) (reas
 	for reason == "" {
 		reason = r.handleNext()
 	}
-	r.terminate(reason)
-	return reason
+	return r.terminate(reason)
 }
 
 // run is the state of a running supervisor.
@@ -320,8 +319,9 @@ func (r *run) stopChildren(reason string, orderly bool) {
 // isOrderly reports whether an exit reason is that of a requested stop.
 func isOrderly(reason string) bool { return reason == "normal" || reason == "shutdown" }
 
-// terminate stops the children, and the store if it cannot continue without them.
-func (r *run) terminate(reason string) {
+// terminate stops the children, and the store if it cannot continue without them. It returns the
+// exit reason, which differs from the given one if the stop of the store fails.
+func (r *run) terminate(reason string) string {
 	orderly := isOrderly(reason)
 	if orderly && r.runsStore && !r.supervised && r.p.IsAlive() {
 		cleanstop.Prepare(r.store)
@@ -332,6 +332,7 @@ func (r *run) terminate(reason string) {
 	case r.supervised || r.store.Driver.IsStopped():
 	case orderly && r.runsStore:
 		r.store.Driver.Shutdown(cause)
+		reason = stopReason(r.store, reason)
 	case orderly:
 	case r.runsStore || r.store.Driver.OwnsNode():
 		r.store.Driver.Fail(cause)
@@ -341,4 +342,5 @@ func (r *run) terminate(reason string) {
 	if r.registered != nil {
 		r.registered.Release(reason)
 	}
+	return reason
 }

@@ -39,6 +39,9 @@
 // so a spare can replace it. The next start of a Cluster supervisor creates a new store, as a
 // restart of the node would; get it with paxoskv.Of. Buckets that are still running continue with
 // the new store.
+//
+// A stop after which the next start may not find the data logs an error. If the Cluster supervisor
+// or the application has stopped the store, it exits with that error as its reason.
 package sup
 
 import (

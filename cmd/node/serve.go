@@ -55,10 +55,11 @@ A node needs one of --data-dir, --in-memory and --no-seat, except that a NUMBER 
 default. To listen beyond loopback, it needs TLS or --plaintext.
 
 The exit status is 0 on success, 1 if the node failed or could not start, 2 for a usage error, and 3 if a command of
-a script failed and --stop-on-error is given. The help of each command has its own statuses.
+a script failed. The help of each command has its own statuses.
 
 Each flag can also be set in the environment, for example --data-dir as PAXOSKV_DATA_DIR. Values may have the quotes
-and spaces that environment files leave. Without a shell and a terminal, a node ignores SIGHUP.
+and spaces that environment files leave. A node rejects a variable that is unknown, empty or in conflict with its flag.
+Without a shell and a terminal, a node ignores SIGHUP.
 
 Paths such as docs/operating/tls.md are pages of the manual. It is in the release archive, and at
 https://github.com/paxoskv/paxoskv.`
@@ -215,7 +216,8 @@ func chooseShell(cfg *config.Config, log io.Writer) {
 	}
 }
 
-// stopNode stops a node cleanly, and waits at most stopTimeout for its exit.
+// stopNode stops a node cleanly, and waits at most stopTimeout for its exit. It returns an error
+// if the next start may not find the data.
 func stopNode(n *node) error {
 	notifySystemd(n.Driver.Logger(), daemon.SdNotifyStopping)
 	cleanstop.Prepare(n.Store)
@@ -223,7 +225,7 @@ func stopNode(n *node) error {
 	go func() { n.Stop(); close(stopped) }()
 	select {
 	case <-stopped:
-		return nil
+		return n.Driver.StopError()
 	case <-time.After(stopTimeout):
 		return errStopTimeout
 	}
@@ -249,7 +251,7 @@ func (s *session) runShell(ctx context.Context, sh *shell.Shell) (err error) {
 		return nil
 	}
 	s.shell, s.errs = true, sh.Logs
-	sh.Run, sh.Complete, sh.StopOnError = s.run, s.complete, s.cfg.StopOnError
+	sh.Run, sh.Complete = s.run, s.complete
 	if atTerminal() {
 		err = sh.Terminal(ctx, os.Stdin, os.Stdout)
 	} else {

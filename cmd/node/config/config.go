@@ -45,9 +45,7 @@ type Config struct {
 	Plaintext bool          // Listeners beyond loopback need no TLS.
 	LogLevel  slog.Level
 	NoShell   bool
-	// StopOnError stops a script at the first command that fails.
-	StopOnError bool
-	Web         Web
+	Web       Web
 
 	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is
 	// rejected.

@@ -57,7 +57,8 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 	f.Func("http-tls-key", "`FILE` with the private key of that certificate", path(&c.Web.Key))
 	f.BoolVar(&c.Web.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ on the --http address")
 	f.BoolVar(&c.NoShell, "no-shell", false, "run without a shell, until a signal arrives")
-	f.BoolVar(&c.StopOnError, "stop-on-error", false, "stop a script at the first command that fails, with exit status 3")
+	f.BoolFunc("stop-on-error", "", func(string) error { return ErrStopOnError })
+	f.Lookup("stop-on-error").Hidden = true
 }
 
 // OneNode defines the flags that apply only to a single node.

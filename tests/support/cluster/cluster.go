@@ -232,8 +232,11 @@ func (c *Cluster) StartProgram(program string, number int, flags ...string) *She
 	}
 	p := c.start(number, program, append(args, flags...), []string{config.EnvOf("cookie") + "=" + c.cookie, "HOME=" + os.TempDir()})
 	s := newShell(c, number, p)
-	_, err := s.Do("cluster")
+	reply, err := s.Do("cluster")
 	require.NoError(c.t, err, "%s starts", Name(number))
+	if strings.HasPrefix(reply, "{error,{bad_command,") {
+		s.prefix = ""
+	}
 	return s
 }
 

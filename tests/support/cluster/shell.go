@@ -26,10 +26,13 @@ type Shell struct {
 	cluster *Cluster
 	mu      sync.Mutex
 	lines   chan string // closed at the end of the output
+	// prefix precedes each command. It is -, so that the shell continues after a failure. Release
+	// 0.7 rejects that, and always continues.
+	prefix string
 }
 
 func newShell(c *Cluster, number int, p *spawn.Process) *Shell {
-	s := &Shell{Process: p, Name: Name(number), Number: number, cluster: c, lines: make(chan string, 100)}
+	s := &Shell{Process: p, Name: Name(number), Number: number, cluster: c, lines: make(chan string, 100), prefix: "-"}
 	go func() {
 		defer close(s.lines)
 		r := bufio.NewReader(p.Out)
@@ -48,7 +51,7 @@ func newShell(c *Cluster, number int, p *spawn.Process) *Shell {
 func (s *Shell) Do(command string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, err := io.WriteString(s.In, command+"\n"); err != nil {
+	if _, err := io.WriteString(s.In, s.prefix+command+"\n"); err != nil {
 		return "", fmt.Errorf("%w: %s: %w", spawn.ErrNoReply, s.Name, err)
 	}
 	timer := time.NewTimer(expect.Timeout)
