@@ -186,8 +186,8 @@ func Allow(nodes ...string) StartOption {
 }
 
 // AllowFile is like Allow, but reads the nodes from a file and reloads it when it changes, so that
-// a member can be replaced without a restart. Nodes that are no longer listed are disconnected. A
-// file that is invalid, or that would cost this node its quorum, is logged and ignored.
+// a member can be replaced without a restart. Nodes that are no longer listed are disconnected,
+// even if that costs the quorum. An invalid line and an unreadable file admit no node.
 // docs/operating/security.md describes the format.
 func AllowFile(path string) StartOption {
 	return startOption(func(o *startOptions) {

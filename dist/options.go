@@ -53,12 +53,9 @@ type Options struct {
 	AllowNodes []string
 	// AllowFile is a file with further entries of AllowNodes, separated by commas, spaces or lines;
 	// # starts a comment. A change takes effect within about two seconds, and disconnects the nodes
-	// that are no longer listed. If the new file is invalid or empty, the cause is logged and the
-	// previous list stays in use.
+	// that are no longer listed, even if that costs the quorum. An invalid line and an unreadable
+	// file admit no node, and the cause is logged.
 	AllowFile string
-	// CheckAllowFile, if set, is called before a changed AllowFile takes effect, and rejects it
-	// with an error. allows reports whether the new list admits a node.
-	CheckAllowFile func(allows func(node string) bool) error
 	// GiveWay makes a connection attempt fail with ErrNameTaken if the peer is already connected to
 	// a node with this node's name. By default, the peer closes the existing connection if it is
 	// unresponsive, treating it as left over from an earlier incarnation of this node.

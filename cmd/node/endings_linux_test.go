@@ -216,7 +216,7 @@ func TestLocalPrintsStatusPageToStderr(t *testing.T) {
 		cmd := program(t, strings.Fields("local --nodes 1 --log-level error --http "+site+" "+args)...)
 		_, err := cmd.StdinPipe() // EOF would exit the shell
 		require.NoError(t, err)
-		require.Equal(t, "status page: http://"+site, firstLineThenStop(t, cmd))
+		require.Regexp(t, "^status page: http://"+site+`/#token=\w+$`, firstLineThenStop(t, cmd))
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -73,6 +74,7 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 	if err != nil {
 		return err
 	}
+	cfg.Web.PageToken = rand.Text()
 	reserving, release := context.WithCancel(context.WithoutCancel(ctx))
 	defer release()
 	self, err := os.Executable()
@@ -143,7 +145,8 @@ func greeting(cfg config.Config) string {
 	return who + "\n" + greetingHint
 }
 
-// statusPageNotice returns the line that gives the URL of the first node's status page.
+// statusPageNotice returns the line that gives the URL of the first node's status page. Its
+// fragment has the token with which the page reads keys.
 func statusPageNotice(cfg config.Config) string {
 	site, scheme := cfg.Web.Nodes[0], "http"
 	host, _, _ := net.SplitHostPort(site)
@@ -154,7 +157,7 @@ func statusPageNotice(cfg config.Config) string {
 	if host == "" {
 		site = "localhost" + site
 	}
-	return "status page: " + scheme + "://" + site
+	return "status page: " + scheme + "://" + site + "/#token=" + cfg.Web.PageToken
 }
 
 // webAddresses returns the HTTP address of each node: consecutive ports starting at first or, if

@@ -46,7 +46,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 			NoBootstrap: cfg.NoBootstrap, Standby: cfg.Standby, NoSeat: cfg.NoSeat, HandoverTimeout: cfg.HandoverTimeout,
 			ScrubInterval: cfg.ScrubInterval},
 		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile,
-		Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
+		PageToken: cfg.Web.PageToken, Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
 	} else if errors.Is(err, dist.ErrPlaintext) {

@@ -54,7 +54,7 @@ func TestHTTPReportsMissingQuorumDuringStart(t *testing.T) {
 	require.Zero(t, status, "the address is free again")
 
 	_, err := paxoskv.Start(context.Background(), "http@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.HTTP(":0"))
-	require.ErrorContains(t, err, "access file")
+	require.ErrorContains(t, err, "paxoskv.Plaintext")
 }
 
 func TestRegistryAndHandlerSurviveNodeRestart(t *testing.T) {

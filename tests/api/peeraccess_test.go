@@ -87,17 +87,16 @@ func TestAllowFileAdmitsOnlyListedNodes(t *testing.T) {
 	})
 }
 
-// The spare would have no quorum without the member.
-func TestAllowFileIgnoresListWithoutQuorum(t *testing.T) {
+// The spare has no quorum without the member.
+func TestEmptiedAllowFileDisconnectsDespiteQuorum(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	file, log := filepath.Join(t.TempDir(), "allowed"), new(spawn.Logs)
+	file := filepath.Join(t.TempDir(), "allowed")
 	replaceFile(t, file, "member@127.0.0.1")
-	spare := startSoleMember(t).admit("spare@127.0.0.1", paxoskv.AllowFile(file), paxoskv.Logger(slog.New(slog.NewTextHandler(log, nil))))
-	replaceFile(t, file, "other@127.0.0.1")
-	expect.Eventually(t, "the rejection", func() (bool, any) { return strings.Contains(log.String(), "omits connected members"), log.String() })
-	_, err := spare.Put(apptest.Context(t), "later", "v")
-	require.NoError(t, err)
+	m := startSoleMember(t)
+	m.admit("spare@127.0.0.1", paxoskv.AllowFile(file))
+	replaceFile(t, file)
+	expect.Eventually(t, "the disconnection", func() bool { return !slices.Contains(m.Cluster().Nodes, "spare@127.0.0.1") })
 }
 
 // The nodes are in each step of a rotation from the cookie "secret" to "new".

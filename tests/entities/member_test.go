@@ -18,8 +18,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 )
 
-// This file is also compiled with the releases since 0.4: see releasedDriver.
-
 // memberEnv is the environment variable with the memberConfig of a child process.
 const memberEnv = "PAXOSKV_TEST_MEMBER"
 

@@ -82,6 +82,8 @@ type Web struct {
 	Token string
 	// WriteToken enables writes and /v1/watch.
 	WriteToken string
+	// PageToken is the read token in a launcher's link to the status page. It has no flag.
+	PageToken string
 	// AccessFile lists further access tokens and their rights.
 	AccessFile string
 	// Cert and Key are the PEM files of the server's own certificate; both are empty for none.

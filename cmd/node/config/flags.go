@@ -50,7 +50,7 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 		"verify all data in --data-dir at least once per `TIME`, such as 1d; see docs/operating/disk-failure.md")
 	f.Func("log-level", "log `LEVEL`: debug, info, warn or error (default info; with local, warn)", c.setLevel)
 	f.Func("http", "serve the status page, metrics and HTTP API at `HOST:PORT` (with local, on consecutive ports); see docs/operating/monitoring.md", c.setHTTP)
-	f.Func("http-token", "`SECRET` access token for HTTP reads; remote clients need it or a client certificate", secret(&c.Web.Token))
+	f.Func("http-token", "`SECRET` access token for HTTP reads; keys and values need a token or a client certificate", secret(&c.Web.Token))
 	f.Func("http-write-token", "allow HTTP writes and /v1/watch with this `SECRET` as the access token; see docs/guides/http.md (default off)", secret(&c.Web.WriteToken))
 	f.Func("http-access-file", "accept the access tokens in `FILE`, which is reloaded, with their rights; see docs/operating/http-access.md", path(&c.Web.AccessFile))
 	f.Func("http-tls-cert", "serve HTTPS with the certificate in `FILE`, which is reloaded; see docs/operating/http-access.md", path(&c.Web.Cert))

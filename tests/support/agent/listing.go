@@ -6,8 +6,6 @@ import (
 	"github.com/paxoskv/paxoskv"
 )
 
-// The agent of release 0.4 is built with this file too, so it may use only what that release has.
-
 // ListingKind selects the function that lists a prefix.
 type ListingKind string
 

@@ -32,8 +32,11 @@ type Command struct {
 func (c Command) Run(t *testing.T, args ...string) (out, errs string, status int) {
 	t.Helper()
 	cmd := exec.Command(cmp.Or(c.Program, Program(t)), args...)
-	cmd.Env = append(parts.Environ(), config.EnvOf("cookie")+"="+c.Cookie, "HOME="+t.TempDir(),
+	cmd.Env = append(parts.Environ(), "HOME="+t.TempDir(),
 		fmt.Sprintf("ERL_EPMD_PORT=%d", max(c.Mapper, 1)), "GORACE=atexit_sleep_ms=0 exitcode=0")
+	if c.Cookie != "" { // the command refuses an empty variable
+		cmd.Env = append(cmd.Env, config.EnvOf("cookie")+"="+c.Cookie)
+	}
 	cmd.Stdin = strings.NewReader(c.Input)
 	if c.on == nil {
 		c.on = spawn.Main()
