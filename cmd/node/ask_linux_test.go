@@ -47,10 +47,10 @@ func startCluster(t *testing.T, args ...string) *testCluster {
 	return r
 }
 
-// shell runs a command in the shell of the cluster.
+// shell runs a command in the shell of the cluster, which continues if it fails.
 func (r *testCluster) shell(t *testing.T, line, want string) {
 	t.Helper()
-	_, err := fmt.Fprintln(r.in, line)
+	_, err := fmt.Fprintln(r.in, "-"+line)
 	require.NoError(t, err)
 	require.True(t, r.out.Scan(), "%v", r.out.Err())
 	require.Equal(t, want, r.out.Text(), line)

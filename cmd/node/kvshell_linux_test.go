@@ -58,7 +58,7 @@ func TestKVCommandsInScriptReplyWithOneLine(t *testing.T) {
 		{"kv delete b", "ok"},
 		{"kv delete --prefix c", "{ok,1}"},
 	} {
-		script.WriteString(step[0] + "\n")
+		script.WriteString("-" + step[0] + "\n")
 		want.WriteString(step[1] + "\n")
 	}
 	cmd := program(t, "1", "--size", "1")

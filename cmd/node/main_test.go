@@ -143,11 +143,11 @@ func TestVersionNamesErgoAndGo(t *testing.T) {
 
 func TestNodeRunsPipedScript(t *testing.T) {
 	t.Parallel()
-	in := "put a b\nget a\n\n% comment\nwrong\ncluster\nspawn\n"
+	in := "put a b\nget a\n\n% comment\n-wrong\ncluster\nspawn\n"
 	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
 		`\n{ok,#Pid<db@127\.0\.0\.1\..*>}\n$`, out)
-	require.Regexp(t, `^shell: line 5 .*skipped.*\n$`, errs)
+	require.Empty(t, errs)
 	require.Equal(t, statusOK, status)
 }
 
@@ -226,40 +226,49 @@ func firstLineThenStop(t *testing.T, cmd *exec.Cmd) string {
 	return line
 }
 
-// A script behaves the same in any encoding. A failed line changes the exit status only with
-// --stop-on-error.
-func TestScriptEncodingsAndStopOnError(t *testing.T) {
+func TestScriptBehavesTheSameInAnyEncoding(t *testing.T) {
 	for _, script := range []string{"put a b\nget a\n", "\ufeffput a b\r\nget a\r\n", "put a b\rget a", "\xff\xfep\x00u\x00t\x00 \x00a\x00 \x00b\x00\n\x00g\x00e\x00t\x00 \x00a\x00"} {
-		out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), script)
+		out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error"), script)
 		require.Equal(t, "{ok,b}\n{ok,b}\n", out, "%q", script)
 		require.Empty(t, errs)
 		require.Equal(t, statusOK, status)
 	}
-	const wrong = "put a b\n\nptu c d\nget none\nget a\n"
-	out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error"), wrong)
-	require.Len(t, strings.Split(out, "\n"), 5)
-	require.Regexp(t, `^shell: line 3 .*skipped.*\n$`, errs)
-	require.Equal(t, statusOK, status)
-	out, errs, status = runProgram(t, program(t, "1", "--size", "1", "--log-level", "error", "--stop-on-error"), wrong)
-	require.Len(t, strings.Split(out, "\n"), 3)
-	require.Contains(t, errs, "skipped: line 3: {error,{bad_command,")
-	require.Equal(t, statusScript, status)
-	_, errs, status = runProgram(t, program(t, "local", "--nodes", "1", "--stop-on-error"), "get none\nput a b\n")
-	require.Contains(t, errs, "skipped: line 1: {error,not_found}\n")
+}
+
+func TestScriptStopsAtFirstFailure(t *testing.T) {
+	for line, cause := range map[string]string{
+		"ptu c d": "{error,{bad_command,", "put k 50 % off": "{error,{bad_command,", "put a c": "the key has another value: {ok,b}",
+	} {
+		out, errs, status := runProgram(t, program(t, "1", "--size", "1", "--log-level", "error"), "put a b\n\n"+line+"\nget a\n")
+		require.Equal(t, 2, strings.Count(out, "\n"), out)
+		require.Contains(t, errs, "skipped: line 3: "+cause)
+		require.Equal(t, statusScript, status)
+	}
+	_, errs, status := runProgram(t, program(t, "local", "--nodes", "1"), "get none\nput a b\n")
+	require.Contains(t, errs, "skipped: line 1: {error,not_found}; if that line may fail, begin it with -\n")
 	require.Equal(t, statusScript, status)
 }
 
-// The launcher warns about an unknown variable and a questionable cookie; its nodes do not repeat
-// that.
+func TestMisspelledVariableStopsNodeButNotClient(t *testing.T) {
+	for command, want := range map[string]int{"1": statusUsage, "local": statusUsage, "help": statusOK} {
+		cmd := program(t, command)
+		cmd.Env = append(cmd.Env, "PAXOSKV_DATADIR=/data")
+		_, errs, status := runProgram(t, cmd, "")
+		require.Regexp(t, `PAXOSKV_DATADIR.*PAXOSKV_DATA_DIR`, errs)
+		require.Equal(t, want, status, command)
+	}
+}
+
+// The launcher warns about a questionable cookie; its nodes do not repeat that. Neither rejects the
+// variables of other commands.
 func TestEnvironmentWarningsArePrintedOnce(t *testing.T) {
 	cmd := program(t, "local", "--nodes", "2", "--log-level", "error", "--http", "127.0.0.1:"+strconv.Itoa(int(ports.One(t))))
-	cmd.Env = append(cmd.Env, "PAXOSKV_DATADIR=/data", "PAXOSKV_COOKIE=SECRET ", "PAXOSKV_TIMEOUT=5s")
+	cmd.Env = append(cmd.Env, "PAXOSKV_COOKIE=SECRET ", "PAXOSKV_TIMEOUT=5s", "PAXOSKV_AT=", "PAXOSKV_JOIN=")
 	out, errs, status := runProgram(t, cmd, "put a b\n")
 	require.Zero(t, status, errs)
 	require.Equal(t, "{ok,b}\n", out)
-	require.Len(t, regexp.MustCompile(`PAXOSKV_DATADIR.*PAXOSKV_DATA_DIR`).FindAllString(errs, -1), 1, errs)
 	require.Len(t, regexp.MustCompile(`cookie.*whitespace`).FindAllString(errs, -1), 1, errs)
-	require.Equal(t, 2, strings.Count(errs, progname.Base+": "), errs)
+	require.Equal(t, 1, strings.Count(errs, progname.Base+": "), errs)
 }
 
 // Service managers send SIGHUP to request a reload.

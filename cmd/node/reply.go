@@ -62,8 +62,11 @@ func (r *scriptReply) write(out io.Writer, help string, err error) error {
 	}
 	text := status.OneLine(term.FormatStrict(v))
 	fmt.Fprintln(out, text)
-	if failed {
+	switch {
+	case failed:
 		return replyError{err, text}
+	case err == exit(statusTaken):
+		return replyError{err, "the key has another value: " + text}
 	}
 	return err
 }

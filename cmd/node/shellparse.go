@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -67,13 +66,13 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 		switch {
 		case f == nil:
 			value, rest, err = cutArgument(rest)
-			if !slices.Contains(options, "--text") || name == "get" {
-				value = trimLineEnd(root.ErrOrStderr(), value, rest)
+			if err == nil && (!slices.Contains(options, "--text") || name == "get") {
+				value, err = trimLineEnd(value, rest)
 			}
-			others = append(others, value)
 			if err != nil {
 				return nil, err
 			}
+			others = append(others, value)
 			continue
 		case given:
 			after = rest[len(spelt)+1:]
@@ -86,7 +85,10 @@ func parseLine(root *cobra.Command, line string) ([]string, error) {
 		if value, rest, err = cutArgument(strings.TrimSpace(after)); err != nil {
 			return nil, err
 		}
-		options = append(options, "--"+f.Name+"="+trimLineEnd(root.ErrOrStderr(), value, rest))
+		if value, err = trimLineEnd(value, rest); err != nil {
+			return nil, err
+		}
+		options = append(options, "--"+f.Name+"="+value)
 	}
 	return append(options, others...), nil
 }
@@ -207,22 +209,22 @@ var endOfLine = regexp.MustCompile(`^(\S+?) *\.?(\s+%.*\S)?$`)
 // word or a number. term.ParseStrict accepts them only after other terms. rest is the text that
 // follows arg.
 //
-// The line may also be meant as text, as in 50 % off. Scripts have such comments, so it prints a
-// notice instead of failing, unless a full stop or %% shows that the sender knows Erlang's syntax.
-func trimLineEnd(notices io.Writer, arg, rest string) string {
+// The line may also be meant as text, as in 50 % off. It is therefore an error unless a full stop
+// or %% shows that the sender knows Erlang's syntax.
+func trimLineEnd(arg, rest string) (string, error) {
 	found := endOfLine.FindStringSubmatch(arg)
 	if rest != "" || found == nil || strings.ContainsAny(arg[:1], termOpeners) {
-		return arg
+		return arg, nil
 	}
 	if _, err := term.ParseStrict(found[1]); err != nil {
-		return arg
+		return arg, nil
 	}
 	end := strings.TrimSpace(arg[len(found[1]):])
 	if strings.HasPrefix(end, "%") && !strings.HasPrefix(end, "%%") {
-		fmt.Fprintf(notices, "shell: %s is read as %s and a comment; write text in double quotes, and a comment after %%%%\n",
-			quote(arg), shorten(found[1]))
+		return "", fmt.Errorf("%w: %s would be read as %s and a comment; write text in double quotes, and a comment after %%%%",
+			config.ErrUsage, quote(arg), shorten(found[1]))
 	}
-	return found[1]
+	return found[1], nil
 }
 
 // unknownCommandText returns the message for an unknown command, with a suggestion if there is one.

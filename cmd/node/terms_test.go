@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -12,16 +11,16 @@ import (
 
 func TestShellRejectsTextThatErlangWouldChange(t *testing.T) {
 	for line, want := range map[string]string{
-		"get sale%10":               "would start a comment",
-		"put a 50% --mutable":       `write "50%"`,
-		"put a 50 %":                "would start a comment",
-		"put a {b}%c --mutable":     "would start a comment",
-		"put a 01234 % postal code": "a plain number",
-		"./node put a done.":        "full stop",
-		"./node put a '50 % off'":   "would start a comment",
-		`put a "C:\temp\new"`:       "Windows path",
-		`get <<"Zoë">>`:             "/utf8",
-		"./node put a Zo\xeb":       "not UTF-8",
+		"get sale%10":                "would start a comment",
+		"put a 50% --mutable":        `write "50%"`,
+		"put a 50 %":                 "would start a comment",
+		"put a {b}%c --mutable":      "would start a comment",
+		"put a 01234 %% postal code": "a plain number",
+		"./node put a done.":         "full stop",
+		"./node put a '50 % off'":    "would start a comment",
+		`put a "C:\temp\new"`:        "Windows path",
+		`get <<"Zoë">>`:              "/utf8",
+		"./node put a Zo\xeb":        "not UTF-8",
 	} {
 		s := newSession()
 		args, err := parseLine(s.shellCommands(), line)
@@ -49,7 +48,7 @@ func TestShellLineMayEndWithFullStopAndComment(t *testing.T) {
 	}
 }
 
-func TestShellReportsCommentThatMayBeText(t *testing.T) {
+func TestShellRejectsCommentThatMayBeText(t *testing.T) {
 	for line, want := range map[string]string{
 		"put k 50 % off":           `"50 % off".* as 50\b`,
 		"put k v --key a % b":      `"a % b".* as a\b`,
@@ -61,10 +60,12 @@ func TestShellReportsCommentThatMayBeText(t *testing.T) {
 		"put k 50 --mutable":       "",
 		"put k 50 % off --mutable": `"50 % off --mutable".* as 50\b`,
 	} {
-		s, notices := newSession(), &strings.Builder{}
-		s.errs = notices
-		_ = s.run(t.Context(), line, io.Discard) // it fails, because no node runs
-		require.Regexp(t, want, notices.String(), line)
-		require.Equal(t, want != "", strings.Contains(notices.String(), "comment"), line)
+		_, err := parseLine(newSession().shellCommands(), line)
+		if want == "" {
+			require.NoError(t, err, line)
+			continue
+		}
+		require.ErrorIs(t, err, config.ErrUsage, line)
+		require.Regexp(t, want, err.Error())
 	}
 }

@@ -8,13 +8,12 @@ import (
 	"io"
 	"strings"
 
-	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
-// Pipe runs the lines of a script until EOF or until ctx is done. A command that is running at that
-// moment still prints its result. A read may be in flight when Pipe returns, so do not use in
-// afterwards.
+// Pipe runs the lines of a script until EOF, until one fails, or until ctx is done. A command that
+// is running at that moment still prints its result. A read may be in flight when Pipe returns, so
+// do not use in afterwards.
 func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	lines := readLines(ctx, typed.Reader(in))
 	for number := 1; ; {
@@ -41,9 +40,9 @@ func (s *Shell) Pipe(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 }
 
-// runLine runs one line of a script. It also logs usage errors, because scripts often ignore the
-// output that reports them.
+// runLine runs one line of a script, and returns ErrScript if it fails although it must not.
 func (s *Shell) runLine(ctx context.Context, number int, line string, out io.Writer) error {
+	line, mayFail := cutMayFail(line)
 	if isBlank(line) {
 		return nil
 	}
@@ -55,10 +54,9 @@ func (s *Shell) runLine(ctx context.Context, number int, line string, out io.Wri
 	switch {
 	case errors.Is(err, ErrEnd):
 		return err
-	case err != nil && s.StopOnError:
-		return fmt.Errorf("%w, so the remaining lines were skipped: line %d: %w", ErrScript, number, err)
-	case errors.Is(err, config.ErrUsage):
-		fmt.Fprintf(s.Logs, "shell: line %d is not a valid command and was skipped; see its output for the cause\n", number)
+	case err != nil && !mayFail:
+		return fmt.Errorf("%w, so the remaining lines were skipped: line %d: %w; if that line may fail, begin it with -",
+			ErrScript, number, err)
 	}
 	return nil
 }

@@ -44,6 +44,7 @@ func (s *Shell) Terminal(ctx context.Context, in *os.File, out io.Writer) error 
 			}
 			return err
 		}
+		line, _ = cutMayFail(line) // it may have been pasted from a script
 		if !isBlank(line) && errors.Is(s.interact(ctx, keys, t, line), ErrEnd) {
 			return nil
 		}

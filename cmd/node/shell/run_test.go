@@ -59,9 +59,9 @@ func TestPipeRunsScriptLines(t *testing.T) {
 		{"no end of line", "say a\nsay b", "a\nb\n"},
 		{"carriage returns", "say a\r\nsay b\r\n", "a\nb\n"},
 		{"exit ends it", "exit\nsay a\n", ""},
-		{"a wrong line does not", "say a\nsya a\nsay b\n", "a\nwrong\nb\n"},
-		{"a long line is skipped whole", "say a\nput c " + long + "\nsay b\n", "a\ntoo long\nb\n"},
-		{"a long line at the end", "say a\n" + long + "y", "a\ntoo long\n"},
+		{"a line that may fail does not", "-say a\n  -sya a\n-\n-% no\nsay b\n", "a\nwrong\nb\n"},
+		{"a long line is skipped whole", "say a\n-put c " + long + "\nsay b\n", "a\ntoo long\nb\n"},
+		{"a long line at the end", "say a\n-" + long + "y", "a\ntoo long\n"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s, _ := newShell()
@@ -127,7 +127,6 @@ func TestLogsKeepLinesWhole(t *testing.T) {
 
 func TestPipeStopsOnError(t *testing.T) {
 	s, _ := newShell()
-	s.StopOnError = true
 	var out strings.Builder
 	err := s.Pipe(t.Context(), strings.NewReader("say first\noops\nsay last\n"), &out)
 	require.ErrorIs(t, err, shell.ErrScript)

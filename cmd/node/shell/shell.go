@@ -25,9 +25,17 @@ type Shell struct {
 var (
 	// ErrEnd is returned by Shell.Run to exit the shell.
 	ErrEnd = errors.New("the shell is exiting")
-	// ErrScript is returned by Pipe when a line fails and StopOnError is set.
+	// ErrScript is returned by Pipe when a line fails, unless that line begins with -.
 	ErrScript = errors.New("a command of the script failed")
 )
+
+// cutMayFail removes the - that lets a script continue after a failure of the line, as in make.
+func cutMayFail(line string) (command string, mayFail bool) {
+	if command, mayFail = strings.CutPrefix(strings.TrimLeft(line, " \t"), "-"); mayFail {
+		return command, true
+	}
+	return line, false
+}
 
 func isBlank(line string) bool {
 	line = strings.TrimSpace(line)
