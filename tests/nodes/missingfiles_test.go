@@ -45,7 +45,7 @@ func TestNodesWithoutTheirDirectoriesAcknowledgeNoWrite(t *testing.T) {
 	diagnosis("warning: .*" + c.Name(3) + ".*missing a file")
 	cluster.Script(t, nodes[0], "put with_two 1", "{ok,1}")
 	require.NoError(t, nodes[2].Signal(syscall.SIGTERM))
-	require.Zero(t, nodes[2].Status())
+	require.Equal(t, 1, nodes[2].Status())
 	require.NotContains(t, nodes[2].Log(), "does not respond")
 	nodes[2] = nodes[2].Restart()
 	diagnosis("all is well: 3 nodes")
@@ -63,6 +63,6 @@ func TestLoneNodeDetectsRemovedAnchor(t *testing.T) {
 		return strings.Contains(lone.Log(), disk.FileName+" was removed or moved"), lone.Log()
 	})
 	require.NoError(t, lone.Signal(syscall.SIGTERM))
-	require.Zero(t, lone.Status())
+	require.Equal(t, 1, lone.Status())
 	require.Regexp(t, "missing.*"+seglog.FirstSegment(disk.FileName), cluster.Refused(t, "1", "--size", "1", "--data-dir", c.Disk(1)))
 }

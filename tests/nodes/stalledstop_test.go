@@ -3,6 +3,7 @@ package nodes
 import (
 	"net/http"
 	"os"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,7 +23,8 @@ func TestMemberWithoutItsFilesStopsWithoutHandover(t *testing.T) {
 	d.site(3).Says("/readyz?verbose", http.StatusServiceUnavailable, "was removed or moved")
 	d.nodes[3].Expect("put pending yes", "{ok,yes}")
 	d.nodes[2].Kill()
-	d.stop(3)
+	require.NoError(t, d.nodes[3].Signal(syscall.SIGTERM))
+	require.Equal(t, 1, d.nodes[3].Status())
 	require.NotContains(t, d.nodes[3].Log(), "the handover timed out")
 	d.start(2)
 	d.awaitReady(1, 2)
