@@ -66,7 +66,7 @@ func TestCommandsOfArchiveReadmeWork(t *testing.T) {
 	require.NoError(t, os.Symlink(cluster.Program(t), filepath.Join(dir, "paxoskv")))
 	readme := markdown.Read(t, filepath.Join(dir, "README.md"))
 	cmd := exec.Command("sh", "-ec", readme.Block("sh"))
-	cmd.Env = append(parts.Environ(), "HOME="+dir, fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)), "PAXOSKV_STOP_ON_ERROR=true")
+	cmd.Env = append(parts.Environ(), "HOME="+dir, fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)))
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(readme.Block("text"))
 	replies, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", replies)
