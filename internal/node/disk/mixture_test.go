@@ -124,6 +124,19 @@ func TestZeroedEndOfSegmentIsNoMixture(t *testing.T) {
 	require.Contains(t, loaded(t, open(t, dir, 1)), record("b", 2, smallSegment/2))
 }
 
+// Healing leaves the former tail without a seal, and the node may stop before it saves marks again.
+func TestHealedDirectoryIsNoMixture(t *testing.T) {
+	dir := memoryDir(t)
+	startMarked(t, dir).fill(t, "a", 1).fill(t, "b", 1).stop(t)
+	require.NoError(t, os.Remove(filepath.Join(dir, stateFiles[1])))
+	s := openSmall(t, dir, 1, smallSegment)
+	require.Error(t, s.LostState())
+	require.NoError(t, s.Append(newID(s)))
+	require.NoError(t, s.Close())
+	require.FileExists(t, filepath.Join(dir, stateFiles[2]))
+	require.NoError(t, open(t, dir, 1).LostState())
+}
+
 // A full volume reuses its retired segments. tryStart checks for a mixture.
 func TestInterruptedErasureIsNoMixture(t *testing.T) {
 	t.Parallel()
