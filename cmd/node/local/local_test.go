@@ -40,7 +40,7 @@ func fakeNode(sort, name string) int {
 	case "failing":
 		return 3
 	case "silent":
-		select {}
+		time.Sleep(time.Hour)
 	}
 	fmt.Println(local.Ready)
 	if sort == "crashing" {
