@@ -144,7 +144,7 @@ func TestVersionNamesErgoAndGo(t *testing.T) {
 func TestNodeRunsPipedScript(t *testing.T) {
 	t.Parallel()
 	in := "put a b\nget a\n\n% comment\n-wrong\ncluster\nspawn\n"
-	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--log-level", "warn"), in)
+	out, errs, status := runProgram(t, program(t, "db@127.0.0.1", "--size", "1", "--in-memory", "--log-level", "warn"), in)
 	require.Regexp(t, `^{ok,b}\n{ok,b}\n{error,{bad_command,.*\n`+regexp.QuoteMeta("{ok,[{size,1},{nodes,['db@127.0.0.1']},{quorum,true}]}")+
 		`\n{ok,#Pid<db@127\.0\.0\.1\..*>}\n$`, out)
 	require.Empty(t, errs)
@@ -193,7 +193,7 @@ func TestDoctorFailsWithoutNodes(t *testing.T) {
 // Only nodes named nodeN are discovered automatically.
 func TestUnnumberedNodesAreListedInError(t *testing.T) {
 	t.Parallel()
-	cmd := program(t, "db@127.0.0.1", "--size", "1", "--no-shell")
+	cmd := program(t, "db@127.0.0.1", "--size", "1", "--in-memory", "--no-shell")
 	said := lines(t, cmd, cmd.StderrPipe)
 	for said.Scan() && !strings.Contains(said.Text(), "[quorum:yes]") {
 		t.Log(said.Text())
