@@ -12,8 +12,6 @@ type Shell struct {
 	Prompt, Greeting string // Shown only on a terminal.
 	// Logs receives log output, which a terminal shows above the line being edited.
 	Logs *Logs
-	// StopOnError stops a script at the first line that fails.
-	StopOnError bool
 
 	// Run executes a line and writes the result to out. It returns ErrEnd to exit the shell. Run
 	// must write any other error to out itself; the shell does not print it.
