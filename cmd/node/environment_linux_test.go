@@ -41,5 +41,5 @@ func TestEnvironmentNeverChangesCommandsSilently(t *testing.T) {
 
 	_, errs, _ = r.with("PAXOSKV_DELETE=yes").run(t, "entity accounts alice")
 	require.Contains(t, errs, "entity ignores PAXOSKV_DELETE")
-	require.Regexp(t, "entity.*not running", errs)
+	require.Regexp(t, "unknown kind accounts", errs)
 }
