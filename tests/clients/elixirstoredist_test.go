@@ -75,7 +75,7 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 		{"unusual name and cookie", `-name My-app_1@127.0.0.1 -setcookie "'a b=$%#'"`, named, works},
 		{"cookie for one node", v4 + "-setcookie store@127.0.0.1 other", named, works},
 		{"cookie beyond ASCII", v4 + "-setcookie é", private, "printable ASCII"},
-		{"empty cookie", v4 + "-eval 'erlang:set_cookie(list_to_atom([]))'", private, "cookie of this VM is empty"},
+		{"empty cookie", v4, `private: Node.set_cookie(:"")`, "cookie of this VM is empty"}, // the call returns true
 		{"private, short name", "-sname app@localhost", private, works},
 		{"private, VM on another address", "-name app@127.0.0.2 -dist_listen false -start_epmd false", private, `@127.0.0.1"]`},
 		{"no storage", v4, `name: "store"`, "`in_memory: true`"},
