@@ -3,7 +3,8 @@
 // and Elixir nodes connect to it over Erlang distribution, and other languages use [HTTP]. Each key
 // has its own Paxos instance.
 //
-//	store, err := paxoskv.Start(ctx, "a@10.0.0.1", paxoskv.Join("b@10.0.0.2", "c@10.0.0.3"))
+//	store, err := paxoskv.Start(ctx, "a@10.0.0.1", paxoskv.Join("b@10.0.0.2", "c@10.0.0.3"),
+//		paxoskv.DataDir("/var/lib/myapp"), paxoskv.Cookie(cookie), paxoskv.TLS(tlsConfig))
 //	...
 //	kv := store.Text()
 //	_, err = kv.Set(ctx, "app/mode", "fast")

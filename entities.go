@@ -27,7 +27,7 @@ type EntityKind interface {
 
 // Entities runs this node's share of the entities of some kinds, and lets the [Store] call them:
 //
-//	store, err := paxoskv.Start(ctx, name, paxoskv.Entities(orders, stocks))
+//	store, err := paxoskv.Start(ctx, name, paxoskv.DataDir(dir), paxoskv.Entities(orders, stocks))
 //	...
 //	total, err := addItem(ctx, store, "order-17", item)
 //

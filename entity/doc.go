@@ -13,7 +13,7 @@
 //
 //	func (a *Account) book(c *entity.Context, amount int) (int, error)
 //
-//	kv, err := paxoskv.Start(ctx, "a@10.0.0.1", paxoskv.Entities(Accounts))
+//	kv, err := paxoskv.Start(ctx, name, paxoskv.DataDir(dir), paxoskv.Entities(Accounts))
 //	balance, err := Book(ctx, kv, "alice", 10)
 //
 // A program with its own ergo node adds [Type.Host] to a supervisor instead, after the store. Stop

@@ -49,7 +49,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		PageToken: cfg.Web.PageToken, Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {
 		return nil, fmt.Errorf("%w: %s; nodes on one machine need different names before the @", errNameTaken, cfg.Name)
-	} else if errors.Is(err, dist.ErrPlaintext) {
+	} else if errors.Is(err, dist.ErrPlaintext) || errors.Is(err, web.ErrUnencrypted) {
 		return nil, fmt.Errorf("%w: %w", config.ErrUsage, err)
 	} else if err != nil {
 		return nil, err

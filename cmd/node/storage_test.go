@@ -17,6 +17,7 @@ func TestNodeNeedsChoiceOfStorage(t *testing.T) {
 		"db@127.0.0.1 --data-dir d --in-memory":   "use only one of them",
 		"local --data-dir d --in-memory":          "use only one of them",
 		"db@127.0.0.1 --no-seat --listen 0.0.0.0": "--tls-cert.*--plaintext",
+		"1 --http :0":                             "--plaintext",
 	} {
 		_, errs, status := runProgram(t, program(t, strings.Fields(line)...), "")
 		require.Regexp(t, want, errs, line)

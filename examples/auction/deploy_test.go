@@ -105,7 +105,6 @@ func TestServiceSurvivesKillsAndDeployOfNewField(t *testing.T) {
 	parts.Long(t)
 	const hour = 3600
 	network := erlclient.Network(cluster.New(t, cluster.Setup{EPMD: true}))
-	network.Cookie = "secret" // as in the programs
 	current, next, application := buildGo(t, nil), buildGo(t, nextGo), buildElixir(t, network)
 	s := &service{t: t,
 		a:      startGo(t, network, current, nodeA),

@@ -26,7 +26,7 @@ func main() {
 func run(name string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	kv, err := paxoskv.Start(ctx, name, paxoskv.Join(members), paxoskv.Cookie("secret"), paxoskv.Entities(Accounts, Lots))
+	kv, err := paxoskv.Start(ctx, name, paxoskv.Join(members), paxoskv.InMemory(), paxoskv.Entities(Accounts, Lots))
 	if err != nil {
 		return err
 	}

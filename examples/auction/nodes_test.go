@@ -65,7 +65,9 @@ type goNode struct {
 }
 
 func startGo(t *testing.T, network beam.Network, program, name string, env ...string) *goNode {
-	env = append(env, fmt.Sprint("ERL_EPMD_PORT=", network.EPMDPort))
+	home := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(home, ".erlang.cookie"), []byte(network.Cookie), 0o400))
+	env = append(env, fmt.Sprint("ERL_EPMD_PORT=", network.EPMDPort), "HOME="+home)
 	p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, program, []string{name}, env)
 	require.NoError(t, err)
 	t.Cleanup(func() {

@@ -28,8 +28,7 @@ func main() {
 }
 
 func run(ctx context.Context, page, name string, others []string) error {
-	kv, err := paxoskv.Start(ctx, name, paxoskv.Join(others...),
-		paxoskv.Cookie("secret"), paxoskv.HTTP(page))
+	kv, err := paxoskv.Start(ctx, name, paxoskv.Join(others...), paxoskv.InMemory(), paxoskv.HTTP(page))
 	if err != nil {
 		return err
 	}

@@ -40,10 +40,11 @@ func startAll(t *testing.T) (nodes []*spawn.Process, lines <-chan line) {
 	require.NoError(t, err)
 	args := []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"}
 	mapper := fmt.Sprint("ERL_EPMD_PORT=", ports.One(t))
+	home := "HOME=" + t.TempDir() // for the cookie file
 	all := make(chan line, 1000)
 	for range args {
 		logs := &spawn.Logs{}
-		p, err := spawn.Start(spawn.Main(), logs, self, args, []string{"ELECTION_TEST_RUN=1", mapper})
+		p, err := spawn.Start(spawn.Main(), logs, self, args, []string{"ELECTION_TEST_RUN=1", mapper, home})
 		require.NoError(t, err)
 		t.Cleanup(func() {
 			p.Kill()

@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -39,7 +40,7 @@ func (*tree) Init(...etf.Term) (gen.SupervisorSpec, error) {
 			Period:    10,
 		},
 		Children: []gen.SupervisorChildSpec{
-			{Child: sup.Cluster(sup.Options{Size: 1})},
+			{Child: sup.Cluster(sup.Options{Size: 1, InMemory: true})},
 			{Child: sup.Bucket(bucket)},
 			pauseuntil.Child("", 10*time.Second, paxoskv.Default().Bucket(bucket).WaitForBucket),
 		},
@@ -60,11 +61,11 @@ func run(out io.Writer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 
-	// A one-node cluster needs no EPMD. For three nodes, set Size to 3, configure addresses or
-	// EPMD, and list the peers in Connect. The node stops when the context of dist.Start is
-	// canceled, so do not pass ctx, which has a timeout.
+	// A one-node cluster needs no EPMD. For three nodes, set Size to 3, share the cookie, configure
+	// addresses or EPMD, and list the peers in Connect. The node stops when the context of
+	// dist.Start is canceled, so do not pass ctx, which has a timeout.
 	wire, n, err := dist.Start(context.Background(), "embed@127.0.0.1", node.Options{},
-		dist.Options{Cookie: "secret", EPMD: dist.EPMD{Off: true}})
+		dist.Options{Cookie: rand.Text(), EPMD: dist.EPMD{Off: true}})
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/paxoskvtest"
+	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -54,7 +55,7 @@ func TestGuideQuotesExample(t *testing.T) {
 // start starts three nodes on which the application supervises the store.
 func start(t *testing.T) *paxoskvtest.Cluster {
 	return apptest.ClusterWith(t, 3, paxoskvtest.Options{Node: func(_ int, o *node.Options) {
-		o.Applications = []gen.ApplicationBehavior{&application{}}
+		o.Applications = []gen.ApplicationBehavior{&application{store: sup.Options{InMemory: true}}}
 	}})
 }
 

@@ -1,7 +1,9 @@
 // Command fleet is an ergo application that runs the store under its own supervisor. It has a
 // process for each connected device, a registry of those processes that Erlang nodes share, a
-// singleton that follows the registry, and an entity for each device. Run it on three nodes:
+// singleton that follows the registry, and an entity for each device. Run it on three nodes, with
+// Erlang's cookie:
 //
+//	export PAXOSKV_COOKIE=$(cat ~/.erlang.cookie)
 //	go run ./examples/fleet a@127.0.0.1 127.0.0.1:8081
 //	go run ./examples/fleet b@127.0.0.1 127.0.0.1:8082
 //	go run ./examples/fleet c@127.0.0.1 127.0.0.1:8083
@@ -12,7 +14,6 @@ package main
 import (
 	"context"
 	"log"
-	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -41,10 +42,9 @@ func run(name, address string) error {
 
 	options := sup.Options{
 		Join:    "a@127.0.0.1,b@127.0.0.1,c@127.0.0.1",
-		DataDir: "data-" + name,
-		Logger:  slog.Default(),
+		DataDir: os.ExpandEnv("$HOME/fleet-data/" + name),
 	}
-	n, err := dist.StartNode(name, "secret", node.Options{
+	n, err := dist.StartNode(name, os.Getenv("PAXOSKV_COOKIE"), node.Options{
 		Applications: []gen.ApplicationBehavior{&application{store: options}},
 	})
 	if err != nil {

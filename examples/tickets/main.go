@@ -1,9 +1,10 @@
 // Command tickets is an ergo application that reserves seats for Erlang processes. Run it on three
-// nodes, each with its own name first:
+// nodes, each with its own name first, and with Erlang's cookie:
 //
+//	export PAXOSKV_COOKIE=$(cat ~/.erlang.cookie)
 //	go run ./examples/tickets a@127.0.0.1 b@127.0.0.1 c@127.0.0.1
 //
-// Then call any of them from "erl -name shell@127.0.0.1 -setcookie secret":
+// Then call any of them from "erl -name shell@127.0.0.1":
 //
 //	gen_server:call({box_office, 'a@127.0.0.1'}, {reserve, 7}).  % {ok, Token} or {error, taken}
 //	gen_server:call({board, 'b@127.0.0.1'}, reserved).           % [7]
@@ -14,7 +15,6 @@ package main
 import (
 	"context"
 	"log"
-	"log/slog"
 	"os"
 
 	"github.com/ergo-services/ergo/gen"
@@ -30,8 +30,8 @@ func main() {
 		log.Fatal("usage: tickets NAME@HOST [PEER@HOST ...]")
 	}
 	_, n, err := dist.Start(context.Background(), os.Args[1], node.Options{
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Logger: slog.Default()}), &tickets{}},
-	}, dist.Options{Cookie: "secret", Connect: os.Args[2:], DropIn: true})
+		Applications: []gen.ApplicationBehavior{app.New(app.Options{InMemory: true}), &tickets{}},
+	}, dist.Options{Cookie: os.Getenv("PAXOSKV_COOKIE"), Connect: os.Args[2:], DropIn: true})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -53,8 +53,13 @@ func TestStartRefusesEmptySecurityOptions(t *testing.T) {
 	}
 }
 
-func TestStartRefusesPlaintextBeyondLoopback(t *testing.T) {
+// No machine has the address, so the permitted node fails in the next step.
+func TestPlaintextPermitsListenerBeyondLoopback(t *testing.T) {
 	t.Parallel()
-	_, err := paxoskv.Start(apptest.Context(t), "open@127.0.0.1", paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.Listen("0.0.0.0:0"))
-	require.ErrorIs(t, err, dist.ErrPlaintext)
+	start := func(opts ...paxoskv.StartOption) error {
+		_, err := paxoskv.Start(apptest.Context(t), "open@192.0.2.99", append(opts, paxoskv.InMemory(), paxoskv.Cookie("secret"))...)
+		return err
+	}
+	require.ErrorIs(t, start(), dist.ErrPlaintext)
+	require.ErrorContains(t, start(paxoskv.Plaintext()), "the address is not local")
 }

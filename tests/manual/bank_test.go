@@ -131,7 +131,7 @@ func buildBank(t *testing.T, guides []string, edits []bankEdit) string {
 
 // startBank starts the three nodes in dir, and waits until they serve.
 func startBank(t *testing.T, dir string, httpPorts []int, epmdPort int) (nodes []*spawn.Process) {
-	env := []string{fmt.Sprint("ERL_EPMD_PORT=", epmdPort), "DIR=" + dir}
+	env := []string{fmt.Sprint("ERL_EPMD_PORT=", epmdPort), "DIR=" + dir, "HOME=" + dir}
 	for i, port := range httpPorts {
 		script := fmt.Sprintf(`cd "$DIR" && exec ./bank %c@127.0.0.1 127.0.0.1:%d`, 'a'+i, port)
 		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, "bash", []string{"-c", script}, env)

@@ -233,8 +233,8 @@ func testSystemdUnit(t *testing.T, i image) {
 		machine := i.clone(t, map[string]string{"hosts": hosts})
 		output(t, "install", "-D", i.root+"/node", machine.root+program)
 		output(t, "install", "-d", "-m700", fmt.Sprint("-o", i.uid), machine.root+state)
-		settings := strings.NewReplacer("HOST=a.example", "HOST="+name, "COOKIE=", "COOKIE=a-cookie-of-this-test").
-			Replace(read(t, "deploy/systemd/paxoskv.env"))
+		settings := strings.NewReplacer("HOST=a.example", "HOST="+name, "COOKIE=", "COOKIE=a-cookie-of-this-test",
+			"#PAXOSKV_PLAINTEXT", "PAXOSKV_PLAINTEXT").Replace(read(t, "deploy/systemd/paxoskv.env"))
 		line := strings.NewReplacer("${PAXOSKV_HOST}", name, "${STATE_DIRECTORY}", state).
 			Replace(regexp.MustCompile(`(?m)^ExecStart=(.*)`).FindStringSubmatch(unit)[1])
 		env := regexp.MustCompile(`(?m)^\w+=.*`).FindAllString(settings, -1)

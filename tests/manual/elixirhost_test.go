@@ -2,6 +2,7 @@ package manual_test
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -30,7 +31,8 @@ func TestElixirHostGuideSharesAccounts(t *testing.T) {
 	const name = "d@127.0.0.1"
 	free := ports.Free(t, 4)
 	network := beam.Network{Cookie: "secret", EPMDPort: uint16(free[3])}
-	require.Contains(t, page, "iex --name "+name+" --cookie "+network.Cookie+" ")
+	require.Contains(t, page, "iex --name "+name+" -S mix")
+	require.NoError(t, os.WriteFile(bank+"/.erlang.cookie", []byte(network.Cookie), 0o400))
 	startBank(t, bank, free[:3], free[3])
 	book := func(amount int) string {
 		return runBankScript(t, bank, fmt.Sprintf("%s-d amount=%d 127.0.0.1:%d/accounts/bob", bankCurl, amount, free[0]))

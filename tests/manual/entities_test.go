@@ -36,7 +36,7 @@ func TestErgoGuideEntitySurvivesItsNode(t *testing.T) {
 	mapper := fmt.Sprint("ERL_EPMD_PORT=", ports.One(t))
 	nodes, lines := make(map[string]*spawn.Process), make(chan string, 10_000)
 	for _, name := range []string{"a@127.0.0.1", "b@127.0.0.1", "c@127.0.0.1"} {
-		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, program, []string{name}, []string{mapper})
+		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, program, []string{name}, []string{mapper, "PAXOSKV_COOKIE=visits"})
 		require.NoError(t, err)
 		t.Cleanup(p.Kill)
 		nodes[name] = p

@@ -55,6 +55,7 @@ func testKubernetesRecipes(t *testing.T, i, embedding image) {
 		t.Logf("%s: %v", text, time.Since(began))
 	}
 
+	k.run(take("--from-env-file"))
 	step("kubernetes/base", 3)
 	resources := k.containers["kv-0"].spec.Resources
 	require.NotContains(t, []string{resources.Requests["cpu"], resources.Requests["memory"], resources.Limits["memory"]}, "")
@@ -75,16 +76,16 @@ func testKubernetesRecipes(t *testing.T, i, embedding image) {
 		require.NotContains(t, strings.Join(c.Env, " "), string(old))
 	}
 
-	step("kubernetes/embedded", 3)
-	for _, c := range k.containers {
-		require.Equal(t, []string{"/program"}, c.Args)
-	}
-
 	ca := certs.New(t)
 	ca.IssueFor(k.dir, ca, "*."+domain, time.Now().AddDate(1, 0, 0))
 	step("kubernetes/tls", 3)
 	for _, c := range k.containers {
 		require.Contains(t, c.log.String(), "https://")
+	}
+
+	step("kubernetes/embedded", 3)
+	for _, c := range k.containers {
+		require.Equal(t, []string{"/program"}, c.Args)
 	}
 	require.Empty(t, recipes, "recipes that were not run")
 }
@@ -100,6 +101,7 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/discover"
+	"github.com/paxoskv/paxoskv/dist"
 )
 
 func main() {

@@ -38,7 +38,7 @@ func TestReadmeExamplesAreOneProgram(t *testing.T) {
 		var logs strings.Builder
 		run := exec.CommandContext(ctx, program)
 		run.Dir, run.Stderr = dir, &logs
-		run.Env = append(parts.Environ(), fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)))
+		run.Env = append(parts.Environ(), fmt.Sprint("ERL_EPMD_PORT=", ports.One(t)), "HOME="+dir)
 		out, err := run.Output()
 		require.NoError(t, err, logs.String())
 		require.Regexp(t, `^mode: fast\nfencing token: \d+\nbalance: `+balance+`\n$`, string(out), logs.String())

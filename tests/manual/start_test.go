@@ -50,9 +50,10 @@ func TestGoTutorialElectsLeader(t *testing.T) {
 
 	t.Parallel() // after the build, which would delay the nodes of other tests
 	mapper := fmt.Sprint("ERL_EPMD_PORT=", ports.One(t))
+	home := "HOME=" + t.TempDir() // for the cookie file
 	nodes, lines := make(map[string]*spawn.Process), make(chan string, 1000)
 	start := func(names ...string) {
-		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, hello, names, []string{mapper})
+		p, err := spawn.Start(spawn.Main(), &spawn.Logs{}, hello, names, []string{mapper, home})
 		require.NoError(t, err)
 		t.Cleanup(p.Kill)
 		go func() {

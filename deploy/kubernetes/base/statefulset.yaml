@@ -43,6 +43,8 @@ spec:
             - {name: PAXOSKV_COOKIE, valueFrom: {secretKeyRef: {name: kv, key: cookie}}}
             - {name: PAXOSKV_FORMER_COOKIE, valueFrom: {secretKeyRef: {name: kv, key: former, optional: true}}}
             - {name: PAXOSKV_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: kv, key: token}}}
+            # A pod does not start without TLS (../tls), unless the secret has plaintext=true.
+            - {name: PAXOSKV_PLAINTEXT, valueFrom: {secretKeyRef: {name: kv, key: plaintext, optional: true}}}
             - {name: GOMEMLIMIT, value: 750MiB}   # Go exceeds it during a collection, and sockets count too
           ports:
             - {name: kv, containerPort: 9100}

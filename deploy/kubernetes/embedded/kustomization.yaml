@@ -1,7 +1,7 @@
-# The base with a program that embeds the store.
+# The base with TLS, and with a program that embeds the store.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-resources: [../base]
+resources: [../tls]
 patches:
   - patch: |
       apiVersion: apps/v1
