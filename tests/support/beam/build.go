@@ -70,14 +70,11 @@ func (o OTP) buildKey(t testing.TB, b Build) string {
 // identity distinguishes installations in cache keys. A conda environment keeps its directory when
 // CI pins other versions, but has a file with the version of each package in its name.
 func (o OTP) identity() string {
-	if o.replaces != "" {
-		return oldest.identity()
-	}
 	var packages []string
 	if o.prefix != "" {
 		packages, _ = filepath.Glob(filepath.Join(o.prefix, "conda-meta/*.json"))
 	}
-	return fmt.Sprintln(o.Release, o.root, packages)
+	return fmt.Sprintln(o.actual().Release, o.root, packages)
 }
 
 // compileModule compiles a source file, and writes the module's name and code to another file.

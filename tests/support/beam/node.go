@@ -85,7 +85,7 @@ func StartErlang(t testing.TB, o OTP, name string, n Network, flags ...string) *
 	args = append(args, flags...)
 	args = append(args, "-eval", o.loader(t, driver)+", driver:start()")
 	e := start(t, o, dir, name, n, o.Command(dir, n.EPMDPort, "erl", args...))
-	require.Equal(t, fmt.Sprintf("%q", o.Release), e.Eval("erlang:system_info(otp_release)"))
+	require.Equal(t, fmt.Sprintf("%q", o.actual().Release), e.Eval("erlang:system_info(otp_release)"))
 	return e
 }
 
@@ -96,7 +96,7 @@ func StartElixir(t testing.TB, o OTP, name string, n Network) *Node {
 	driver := o.writeDriver(t, dir, "driver.exs")
 	e := start(t, o, dir, name, n, o.Command(dir, n.EPMDPort, "elixir", "--name", name, "--cookie", n.Cookie,
 		"--erl", strings.Join(n.flags(), " "), driver))
-	require.Equal(t, fmt.Sprintf("%q", o.Release), e.Eval("System.otp_release()"))
+	require.Equal(t, fmt.Sprintf("%q", o.actual().Release), e.Eval("System.otp_release()"))
 	return e
 }
 

@@ -82,6 +82,14 @@ func (o OTP) unlessOmitted(part parts.Conditional) OTP {
 	return OTP{Release: oldest.Release + "for" + o.Release, replaces: part}
 }
 
+// actual returns the installation that runs the commands of o.
+func (o OTP) actual() OTP {
+	if o.replaces != "" {
+		return oldest
+	}
+	return o
+}
+
 // newest returns the installation from conda-forge. If it is missing, Dir fails.
 func newest() OTP {
 	o := OTP{Release: "newest", prefix: directory(newestEnv, "paxoskv-newest-beam")}
