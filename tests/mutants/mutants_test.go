@@ -137,6 +137,7 @@ func (f fault) found(t *testing.T) {
 
 // run runs the check on the core with edits, on one CPU.
 func (c check) run(t *testing.T, edits []edit) (passed bool, out string) {
+	parts.Conditional("mutants:" + filepath.Join("tests", cmp.Or(c.pkg, "../internal/paxos"))).SkipIfOmitted(t)
 	pkg := "tests/" + c.pkg
 	if c.pkg == "" {
 		dir, err := where("*_test.go", "func "+strings.Trim(c.test, "^$")+"(")

@@ -28,7 +28,7 @@ func selected(t *testing.T, faults []fault) []fault {
 	if number == 0 {
 		return faults
 	}
-	changed, err := exec.Command(repo.Path(".ci/rotation"), "changed", "*.go").Output()
+	changed, err := exec.Command(repo.Path(".ci/selection"), "changed", "*.go").Output()
 	require.NoError(t, err, "listing the changed files")
 	chosen := sample{number, strings.Fields(string(changed))}.of(t, faults)
 	t.Logf("sample %d has %d of %d mutants; make mutants runs all", number, len(chosen), len(faults))
