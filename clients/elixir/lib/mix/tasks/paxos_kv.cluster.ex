@@ -38,7 +38,8 @@ defmodule Mix.Tasks.PaxosKv.Cluster do
   defp relay(cluster) do
     receive do
       {:typed, line} ->
-        Port.command(cluster, line)
+        # The dash lets the shell continue after a mistyped command.
+        Port.command(cluster, ["-", line])
         relay(cluster)
 
       {^cluster, {:data, text}} ->
