@@ -176,7 +176,7 @@ func (a *application) Load(...etf.Term) (gen.ApplicationSpec, error) {
 	return gen.ApplicationSpec{
 		Name:        ApplicationName,
 		Description: "PaxosKV, a cluster-wide key-value store",
-		Version:     "0.6.0",
+		Version:     "0.7.0",
 		Children:    children,
 	}, nil
 }
