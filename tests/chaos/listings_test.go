@@ -8,18 +8,15 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/assert"
 
 	"github.com/paxoskv/paxoskv"
-	"github.com/paxoskv/paxoskv/tests/chaos/internal/preload"
 	"github.com/paxoskv/paxoskv/tests/support/agent"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/parts"
 )
 
 // Clients in Go change groups of registers that share a prefix, while others list a group. A
@@ -118,26 +115,4 @@ func (w *world) awaitListings() []string {
 		return []string{"a client did no work: one kind of listing has never found entries"}
 	}
 	return nil
-}
-
-// Two of five members run release 0.4. While the other three are connected, they survey each other.
-// Otherwise they read each key, as the older nodes do. The other clients are left out, because they
-// need corrections of later releases.
-func TestListingsAreCurrentBesideReleasedMembers(t *testing.T) {
-	parts.Need(t, parts.Network)
-	o := flags
-	o.size, o.releasedNodes, o.entities, o.time = 5, 2, false, o.time*2/3
-	o.data = preload.Options{}
-	w := newWorld(t, &o)
-	w.measureDelays()
-	w.changeRegisters(nil)
-	w.listRegisters()
-	w.inflict(o.plan(w.Len()))
-	w.recover()
-	w.registers.awaitChanges()
-	findings := w.awaitListings()
-	w.unload()
-	for _, f := range append(findings, w.finishRegisters()...) {
-		t.Error(f)
-	}
 }

@@ -8,14 +8,14 @@
 // (registers_test.go), and further clients hold leases that they renew (leases_test.go). Clients
 // over HTTP tie keys to sessions (sessions_test.go), and compete with Go and Erlang for one lock
 // (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
-// registers too, also beside nodes of release 0.4 (listings_test.go). The nodes and two Erlang
-// nodes host and call entities (counters_test.go), some of which have alarms (alarms_test.go).
+// registers too (listings_test.go). The nodes and two Erlang nodes host and call entities
+// (counters_test.go), some of which have alarms (alarms_test.go).
 // The entities of one kind share their saves (batches_test.go), and those of another get keyed
 // calls and exchange messages (transfers_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).
 // With -evict no value stays in memory, and with -fill the disks fill up (capacity_test.go).
 // With -damage, values are damaged on all disks at once (damage_test.go).
-// With -upgrade the nodes first convert directories of release 0.6 (upgrade_test.go).
+// With -upgrade the nodes begin with the last release, and are upgraded (upgrade_test.go).
 // With -phase a member first stays down, or the cluster stays full (phases_test.go).
 //
 //	make chaos CHAOSTIME=3m CHAOSFLAGS='-seed 7'
@@ -65,9 +65,7 @@ type options struct {
 	entities     bool
 	noLedgers    bool
 	faults       string // their kinds, each as often as it is likely
-	// releasedNodes is the number of nodes that run release 0.4.
-	releasedNodes int
-	data          preload.Options
+	data         preload.Options
 	// phase names the condition that lasts before the schedule, and roomMegabytes is then the room
 	// of each node.
 	phase         string
@@ -86,7 +84,7 @@ func init() {
 	flag.BoolVar(&flags.evict, "evict", false, "keep no value in memory; implies -disk")
 	flag.BoolVar(&flags.fill, "fill", false, "give the nodes small disks, and fill them repeatedly; implies -disk")
 	flag.BoolVar(&flags.damage, "damage", false, "damage values on all disks; implies -evict, and excludes -upgrade and -resize")
-	flag.BoolVar(&flags.upgrade, "upgrade", false, "begin with release 0.6, and interrupt the conversions; needs -data, implies -disk")
+	flag.BoolVar(&flags.upgrade, "upgrade", false, "begin with the last release, and upgrade one node at a time; implies -disk")
 	flag.BoolVar(&flags.resize, "resize", false, "also grow the cluster by one member and shrink it again; needs a spare")
 	flag.BoolVar(&flags.entities, "entities", true, "host and call entities")
 	flag.BoolVar(&flags.noLedgers, "no-ledgers", false, "run no transactions, and audit no backups")

@@ -49,7 +49,7 @@ var mutants = map[string]mutant.Mutant{
 	"a conversion that does not sync its plan": {
 		[]overlay.Edit{{File: "internal/node/disk/files.go", Old: "	if err := errors.Join(writeAndSync(f, content, 0), f.Close());", New: `	_, err = f.WriteAt(content, 0)
 	if err := errors.Join(err, f.Close());`}},
-		[]string{"-upgrade", "-data=4"}, "damaged"},
+		[]string{"-test.run=^TestConversionSurvivesPowerCuts$"}, "damaged"},
 	"a value whose checksum is not verified": {
 		[]overlay.Edit{{File: "internal/node/disk/seglog/entry.go", Old: "	return e.valueBytes == 0 ||\n", New: "	return true ||\n"}},
 		damageRun, wrongValue},

@@ -45,7 +45,6 @@ func (w *world) loadTransfers() {
 		},
 		Clocks: transfers.Clocks{
 			Lead: w.boundByRecord(w.quorumLead), Lag: w.boundByRecord(w.quorumLag),
-			HasOldHosts: func(at time.Time) bool { return at.Before(w.upgradedAt) },
 		},
 		SkipTo: func(due time.Time) {
 			if time.Until(due) > skipped {

@@ -66,8 +66,6 @@ type world struct {
 	dataNodes       []preload.Node
 	filler          filler
 	exposed         exposure
-	// upgradedAt is when the last node of release 0.6 was killed, or zero in a run without one.
-	upgradedAt time.Time
 
 	mu    sync.Mutex
 	hosts []*host
@@ -89,8 +87,6 @@ type host struct {
 	// dataDir is the data directory as its node sees it, and disk as the run does.
 	dataDir, disk string
 	journals      string // see package unsynced
-	// selfKill is that of its next node.
-	selfKill unsynced.Kill
 	// program is that of its nodes, or empty for the working tree's.
 	program string
 	node    *cluster.Node // nil while none runs
@@ -101,7 +97,7 @@ type host struct {
 
 // newWorld starts the nodes and waits until the cluster is complete.
 func newWorld(t *testing.T, o *options) *world {
-	require.False(t, o.damage && o.upgrade, "-damage needs nodes that can scrub from the start")
+	require.False(t, o.damage && o.upgrade, "-damage needs nodes with hooks, which those of the release lack")
 	require.False(t, o.damage && o.resize, "-damage has resizes of its own, because a new member may vote without the values")
 	o.evict = o.evict || o.damage
 	o.disk = o.disk || o.evict || o.fill || o.upgrade
@@ -129,7 +125,7 @@ func newWorld(t *testing.T, o *options) *world {
 	s := cluster.Setup{Size: o.size, Program: filepath.Join(dir, "agent"), Silence: expect.ProductSilence,
 		Env: func(number int) []string {
 			h := w.hosts[number-1]
-			return append(w.data.Environment(), unsynced.Options{DataDir: h.dataDir, Journals: h.journals, Kill: h.selfKill}.Variable(),
+			return append(w.data.Environment(), unsynced.Options{DataDir: h.dataDir, Journals: h.journals}.Variable(),
 				hooks.ClockEnv+"="+clockFile(dir, number-1), hooks.ShortSegments(o.data.Megabytes), hooks.MemoryForData(o.memoryBytes()),
 				alarms.JournalEnv+"="+w.alarmJournal, transfers.JournalEnv+"="+w.transferJournal, transfers.NodeEnv+"="+w.cluster.Name(number))
 		}}
@@ -144,10 +140,8 @@ func newWorld(t *testing.T, o *options) *world {
 		if o.disk {
 			w.addDisk(h)
 		}
-		if i < o.releasedNodes {
-			h.program = release.BuildInEveryRun(t, release.V04).BuildProgram(t, "tests/chaos/cmd/agent", "tests/support/agent/listing.go")
-		} else if o.upgrade {
-			h.program = release.BuildInEveryRun(t, release.V06).BuildEdited(t, "tests/chaos/cmd/agent", preload.RouteEdits(t))
+		if o.upgrade {
+			h.program = release.Build(t).BuildEdited(t, "tests/chaos/cmd/agent", preload.RouteEdits(t))
 		}
 		w.hosts = append(w.hosts, h)
 		w.setClock(h, 0)

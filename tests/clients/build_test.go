@@ -37,11 +37,11 @@ func TestBuildElixirClient(t *testing.T) {
 
 func TestBuildReleasedClients(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
-		for _, o := range beam.Ends() {
-			o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))
-		}
-	})
+	t.Parallel()
+	r := release.Build(t)
+	for _, o := range beam.Ends() {
+		o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))
+	}
 }
 
 func TestBuildReloadedClient(t *testing.T) {

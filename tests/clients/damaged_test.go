@@ -2,7 +2,6 @@ package clients
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,7 +9,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // isDamaged returns an expression that is true if a call fails because of a lost value of a key.
@@ -55,28 +53,5 @@ func TestBEAMClientsReportLostValues(t *testing.T) {
 		{"{ok, 1, _} = paxos_kv:set(M, 1, T), paxos_kv:get(M, T)", "{ok,1}"},
 		{"[paxos_kv:delete_key(P, T), paxos_kv:put(P, 2, T), paxos_kv:delete_key(P, T)]", "[ok,{ok,2},{error,refused}]"},
 		{"(fun L() -> case Event(Presence) of {arrived, P, _, V, _} -> V; E when E =/= nothing -> L() end end)()", "2"},
-	})
-}
-
-func TestReleasedClientsFailDefinitelyOnLostValues(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		c, nodes := cluster.StartWithLostKeys(t)
-		o := beam.All()[0]
-		e := beam.StartErlang(t, o, "released@127.0.0.1", erlclient.Network(c), "-paxos_kv", "nodes", erlclient.List(nodes),
-			"-pa", o.Output(t, beam.Client(r.Source+"/clients/erlang/paxos_kv"))+"/paxos_kv/ebin", "-kernel", "logger_level", "none")
-		e.Eval(`{ok, _} = application:ensure_all_started(paxos_kv), T = [{timeout, 60000}], M = <<"mutable">>, %s, ok`, nextEvent)
-		beam.Evals(t, e, [][2]string{
-			{isDamaged("paxos_kv:get(M, T)", "mutable"), "true"},
-			{isDamaged("paxos_kv:put(M, 1, T)", "mutable"), "true"},
-			{isDamaged("paxos_kv:commit([{set, M, 1}], T)", "mutable"), "true"},
-			{"element(1, element(2, paxos_kv:fold_keys(fun(_, N) -> N end, 0, [entries | T])))", "damaged"},
-			{"{ok, W} = paxos_kv:watch(M, T), Event(W)", "closed"},
-		})
-
-		out, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "backup", "--at", c.At(1), "--timeout", "30s")
-		require.Equal(t, 1, status, errs)
-		require.Contains(t, errs, "damaged")
-		require.False(t, strings.Contains(out, `"keys":`), "the backup looks complete")
 	})
 }

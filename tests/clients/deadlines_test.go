@@ -1,8 +1,6 @@
 package clients
 
 import (
-	"encoding/json"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,7 +14,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // The holder outlasts its first deadline, and is notified at the renewed one although no node
@@ -77,30 +74,4 @@ func TestRemoteActorIsNotifiedAtDeadlineWithoutReplies(t *testing.T) {
 	nodes[0].Pause()
 	defer nodes[0].Continue()
 	requireLoss(partitioned)
-}
-
-// The command converts a duration for a node without TTLs, and the client names that node.
-func TestTTLOnReleasedNode(t *testing.T) {
-	parts.Need(t, parts.History)
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	nodes, network, _ := release.StartNode(t, release.Build(t, release.V03))
-	e := erlclient.Start(t, beam.All()[0], "new@127.0.0.1", network, nodes[0])
-	var entry struct{ Rev string }
-	for hours, line := range []string{"put k 1 --until +1h", "swap k 2 --until +2h", "renew k --until +3h"} {
-		args := append(strings.Fields(line), "-o", "json", "--timeout", "30s", "--at", nodes[0].Name)
-		if entry.Rev != "" {
-			args = append(args, "--rev", entry.Rev)
-		}
-		out, errs, status := cluster.Command{Cookie: network.Cookie, Mapper: network.EPMDPort}.Run(t, args...)
-		require.Zero(t, status, errs)
-		require.NoError(t, json.Unmarshal([]byte(out), &entry))
-		require.Equal(t, "true", e.Eval("(fun({ok, [{_, _, _, Ties}]}) -> "+
-			"round((proplists:get_value(until, Ties) - os:system_time(millisecond)) / 3600000) =:= %d end)(paxos_kv:keys([entries]))", hours+1))
-	}
-	e.Eval("{ok, _, R} = paxos_kv:get(k, [rev]), {ok, W} = paxos_kv:lost(k, R), ok")
-	for _, call := range []string{"put(other, v, [{ttl_ms, 1000}])", "renew(k, R, {ttl_ms, 1000})"} {
-		require.Contains(t, e.Eval("paxos_kv:%s", call), "bad_request")
-	}
-	require.Equal(t, "erased", e.Eval("ok = paxos_kv:delete(k, R), receive {paxos_kv, W, {lost, k, R, Why}} -> Why after 30000 -> nothing end"))
 }

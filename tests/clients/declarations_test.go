@@ -15,8 +15,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// Each dependency on a client that a release has documented resolves against this tree. The Elixir
-// client always comes with the Erlang client of its own release.
+// Each dependency on a client that the last release has documented resolves against this tree. The
+// Elixir client always comes with the Erlang client of its own release.
 func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
 	beam.Need(t, beam.Elixir)
 	parts.Need(t, parts.History)
@@ -47,16 +47,13 @@ func TestReleasedDependencyDeclarationsResolve(t *testing.T) {
 	}
 }
 
-// releasedMatches returns the distinct matches of a pattern in a file of all releases.
-func releasedMatches(t *testing.T, file, pattern string) (all []string) {
+// releasedMatches returns the distinct matches of a pattern in a file of the last release.
+func releasedMatches(t *testing.T, file, pattern string) []string {
 	t.Helper()
-	for _, v := range release.All {
-		text, err := exec.Command("git", "show", v.Commit(t)+":"+file).Output()
-		require.NoError(t, err, "%s of release %s", file, v)
-		found := regexp.MustCompile(pattern).FindAllString(string(text), -1)
-		require.NotEmpty(t, found, "%s of release %s", file, v)
-		all = append(all, found...)
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	text, err := exec.Command("git", "show", release.Commit(t)+":"+file).Output()
+	require.NoError(t, err, "%s of the last release", file)
+	found := regexp.MustCompile(pattern).FindAllString(string(text), -1)
+	require.NotEmpty(t, found, "%s of the last release", file)
+	slices.Sort(found)
+	return slices.Compact(found)
 }

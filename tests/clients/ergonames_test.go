@@ -57,11 +57,11 @@ func useHandWrittenKeys(t *testing.T, c *paxoskvtest.Cluster, e *beam.Node) {
 
 func TestGoAndReleasedErlangClientShareNamesAndSingletons(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
-		beam.Each(t, func(t *testing.T, o beam.OTP) {
-			c, e := startBesideErgo(t, o, r.Source+"/clients/erlang/paxos_kv")
-			share(t, c, e)
-		})
+	t.Parallel()
+	r := release.Build(t)
+	beam.Each(t, func(t *testing.T, o beam.OTP) {
+		c, e := startBesideErgo(t, o, r.Source+"/clients/erlang/paxos_kv")
+		share(t, c, e)
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // entityFunctions binds the functions that the expressions of these tests use. Their timeouts suit
@@ -323,21 +322,4 @@ func TestErlangEntitiesSurviveFailoverOfStoreNode(t *testing.T) {
 		Count < Done orelse Count > Done + length(Errors)]`))
 	b.Eval("tally:host(steady, #{})")
 	awaitHosts(t, "steady", 2, a, b)
-}
-
-// Release 0.3 has swaps, and only lacks the watch of a prefix. Earlier releases cannot store
-// entities.
-func TestErlangEntitiesOnReleasedNode(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	parts.Long(t)
-	release.Each(t, func(t *testing.T, r release.Release) {
-		nodes, network, _ := release.StartNode(t, r)
-		e := startTally(t, beam.All()[0], "upgraded", network, nodes...)
-		e.Eval(`tally:host(old, #{}), Result = Call(old, <<"a">>, add)`)
-		if r.Version.HasSwaps() {
-			require.Equal(t, "{ok,1}", e.Eval("Result"))
-		} else {
-			holds(t, e, matchesError("Result", "start_failed", nodes[0].Name+".*changed values"))
-		}
-	})
 }

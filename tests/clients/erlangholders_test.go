@@ -106,10 +106,8 @@ func sharesLocksAndNames(t *testing.T, a, b *beam.Node) {
 // A released client works beside the current one.
 func TestReleasedErlangClientSharesLocksAndNames(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, sharesWithReleasedClient)
-}
-
-func sharesWithReleasedClient(t *testing.T, r release.Release) {
+	t.Parallel()
+	r := release.Build(t)
 	source, o := r.Source+"/clients/erlang/paxos_kv", beam.All()[0]
 	_, nodes, network := erlclient.StartCluster(t)
 	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes[1:2]))
@@ -120,10 +118,8 @@ func sharesWithReleasedClient(t *testing.T, r release.Release) {
 // The current client works with a released node, so clients may be upgraded first.
 func TestErlangClientUsesReleasedNode(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachSince02(t, usesReleasedNode)
-}
-
-func usesReleasedNode(t *testing.T, r release.Release) {
+	t.Parallel()
+	r := release.Build(t)
 	nodes, network, _ := release.StartNode(t, r)
 	network.Silence = expect.Silence // the released node has the default
 	a, b := erlclient.StartNaming(t, nodes, network)

@@ -8,7 +8,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // indexFunctions binds functions that write records as a restore does, and count hints.
@@ -127,20 +126,4 @@ func checkObsoleteHints(t *testing.T, e *beam.Node) {
 		|| Wake <- [1 bsl 45 | lists:seq(0, 30)]], ok`)
 	hostOn(t, "swept", "#{remember => true, alarms => true}", e)
 	beam.AwaitEval(t, e, "{Hints(swept), tally:local(swept)}", "{1,0}")
-}
-
-// Remember needs neither sorted listings nor the quorum's time. Alarms need release 0.5.
-func TestErlangHostRemembersOnReleasedNode(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	parts.Long(t)
-	release.EachOf(t, release.Since(release.V03), func(t *testing.T, r release.Release) {
-		nodes, network, _ := release.StartNode(t, r)
-		e := startTally(t, beam.All()[0], "upgraded", network, nodes...)
-		e.Eval(indexFunctions)
-		checkRestoredEntities(t, e)
-		if r.Version == release.V03 || r.Version == release.V04 {
-			hostOn(t, "waiting", "#{alarms => true}", e)
-			beam.AwaitEval(t, e, `length(tally:seen("alarms.* wait"))`, "1")
-		}
-	})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // namingNodes are nodes of two OTP releases, with the client and some servers to be
@@ -151,30 +150,6 @@ func TestErlangNameIsTiedToGoProcess(t *testing.T) {
 	nodes[1].KillPID(pid)
 	beam.AwaitEval(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
 	beam.AwaitEval(t, b, "[K || {ok, Keys} <- [paxos_kv:keys()], K <- Keys, element(1, K) =:= paxos_kv_registration]", "[]")
-}
-
-// A store of release 0.1 cannot release a key. There the name of such a process is erased with the
-// node that registered it.
-func TestErlangNameIsTiedToNodeIfStoreCannotRelease(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	nodes, network, s := release.StartNode(t, release.Build(t, release.V01))
-	a, b := erlclient.StartNaming(t, nodes, network)
-	cluster.Script(t, s, "put pid v pid "+cluster.ValueOf(t, s, "spawn"), "{ok,v}")
-	for _, e := range []*beam.Node{a, b} {
-		e.Eval("{ok, Far} = paxos_kv:pid(pid), ok")
-	}
-	beam.Evals(t, a, [][2]string{
-		{"[paxos_kv_names:register(Name, Far) || Name <- [far, given]]", "[ok,ok]"},
-		{"element(1, element(2, paxos_kv:release(pid, {1, <<>>, 1})))", "bad_request"},
-	})
-	beam.Evals(t, b, [][2]string{
-		{"Far =:= paxos_kv_names:whereis_name(far)", "true"},
-		{"paxos_kv_names:unregister_name(given)", "ok"},
-		{"paxos_kv_names:register(given, self())", "ok"},
-	})
-	a.Kill()
-	beam.AwaitEval(t, b, "paxos_kv_names:whereis_name(far)", "undefined")
 }
 
 // Two nodes start servers under the same names at the same time: each name goes to one

@@ -7,7 +7,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // prefixEval defines functions for the events of a watch. Next(W) returns the next event without
@@ -89,14 +88,5 @@ func TestErlangWatchPrefixSendsOnlyItsKeys(t *testing.T) {
 	beam.Evals(t, e, [][2]string{
 		{"[Next(B), Next(B), Initial(B)]", "[behind,missed,[{y,1},{y,2}]]"},
 		{"Put({z, 2}, []), Put({y, 3}, []), Next(B)", "{chosen,{y,3}}"},
-	})
-}
-
-// These nodes send the events of the whole bucket, and the client filters them.
-func TestErlangWatchPrefixWorksOnReleasedNodes(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	release.EachOf(t, release.Between(release.V01, release.V03), func(t *testing.T, r release.Release) {
-		nodes, network, _ := release.StartNode(t, r)
-		checkPrefixWatches(t, erlclient.StartPatient(t, beam.All()[0], "prefix@127.0.0.1", network, nodes...))
 	})
 }

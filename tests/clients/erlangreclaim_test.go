@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // exitReason is the expression that waits for the exit of the process with the monitor Ref.
@@ -62,24 +61,4 @@ func TestErlangNameOfProcessWithoutClientReturns(t *testing.T) {
 	require.Equal(t, "claimed", a.Eval("receive claimed -> claimed after 30000 -> gave_up end"))
 	plain.Eval("erlang:set_cookie(Cookie)")
 	beam.AwaitEval(t, a, "Far =:= paxos_kv_names:whereis_name(far)", "true")
-}
-
-// A released node cannot show who has had an erased name. The client keeps a name that was not
-// erased, and never puts one again.
-func TestErlangClientReclaimsNoErasedNameOnReleasedNode(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	release.EachOf(t, release.Between(release.V02, release.V03), func(t *testing.T, r release.Release) {
-		nodes, network, _ := release.StartNode(t, r)
-		e := erlclient.Start(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes[0])
-		e.LoadErlang("../testdata/named.erl")
-		e.Eval("{ok, Cart} = named:start(cart), Ref = monitor(process, Cart), Key = {paxos_kv_names, cart}, " +
-			"{ok, {Cart, Registration}, Rev} = paxos_kv:get(Key, [rev]), ok")
-		beam.Evals(t, e, [][2]string{
-			{"paxos_kv_registration:confirm(Registration), receive {paxos_kv_registration, _, Rev} -> ok after 30000 -> nothing end", "ok"},
-			{"{ok, {Cart, Registration}, Rev} =:= paxos_kv:get(Key, [rev])", "true"},
-			{"paxos_kv:release(Key, Rev)", "ok"},
-			{exitReason, "{name_conflict,cart,undefined}"},
-			{"paxos_kv_names:whereis_name(cart)", "undefined"},
-		})
-	})
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/erlclient"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 func TestErlangClientChangesValues(t *testing.T) {
@@ -140,22 +138,4 @@ func TestRetriedErlangChangeIsNoConflictAfterTakingEffect(t *testing.T) {
 		{"Succeeds(fun() -> paxos_kv:get(swapped) end)", "{ok,2}"},
 	})
 	asked.Continue()
-}
-
-func TestErlangChangesAreRefusedByReleasedNode(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	nodes, network, _ := release.StartNode(t, release.Build(t, release.V02))
-	e := erlclient.Start(t, beam.All()[0], "upgraded@127.0.0.1", network, nodes...)
-	e.Eval(`{ok, 1, Rev} = paxos_kv:put(k, 1, [rev, {pid, self()}, {timeout, 60000}]), {ok, Lock} = paxos_kv:lock(l), ok`)
-	cause := nodes[0].Name + ".*changed values"
-	beam.Evals(t, e, [][2]string{
-		{"[paxos_kv:swap(k, Rev, 2), paxos_kv:delete(k, Rev), paxos_kv:renew(k, Rev, 1), paxos_kv:set_lock(Lock, 2)]",
-			"[{error,refused},{error,refused},{error,refused},{error,refused}]"},
-		{matchesError("paxos_kv:swap(k, Rev, 2, [why])", "refused", cause), "true"},
-		{matchesError("paxos_kv:update(k, fun(_) -> 2 end, [why])", "refused", cause), "true"},
-		{"paxos_kv:commit([{set, c, 1}])", "{error,refused}"},
-		{`{error, {refused, Why}} = paxos_kv:commit([{set, c, 1}], [why]), string:find(Why, "has no transactions") =/= nomatch`, "true"},
-		{matchesError("paxos_kv:put(m, 1, [mutable])", "bad_request", cause), "true"},
-	})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/markdown"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 	"github.com/paxoskv/paxoskv/tests/support/storetest"
 )
 
@@ -76,17 +75,6 @@ func TestErlangPresenceStaysRightThroughFailover(t *testing.T) {
 		{"paxos_kv:watch_presence({d}, [stale])", `{error,{bad_request,<<"this call has no option stale">>}}`},
 		{"element(1, paxos_kv:watch_presence({d}, [{bucket, missing}, {timeout, 100}]))", "error"},
 		{"ok = application:stop(paxos_kv), receive {paxos_kv, W, closed} -> closed after 30000 -> nothing end", "closed"},
-	})
-}
-
-func TestErlangPresenceWorksOnReleasedNode(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		nodes, network, _ := release.StartNode(t, r)
-		e := erlclient.Start(t, beam.All()[0], "presence@127.0.0.1", network, nodes...)
-		startPresence(t, e)
-		e.Eval(changeKeys)
-		require.Equal(t, wantChanges, e.Eval("lists:sort(maps:to_list(Collect(W, 4, current, #{})))"))
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // singletonFunctions binds Supervise, which starts a singleton under a supervisor with the default
@@ -135,30 +134,6 @@ func checkStaleChildFunction(t *testing.T, a, b *beam.Node) {
 	// A node that has never called the function can only leave the singleton to others.
 	b.Eval("%s, Recompile(2), Recompile(3), Reader = Supervise(reader, Stale), ok", recompile)
 	beam.AwaitEval(t, b, `{length(tally:seen("child function.*recompiled")), is_process_alive(Reader)}`, "{1,true}")
-}
-
-// The client of release 0.1 has singletons, but no locks.
-// TestReleasedErlangClientSharesLocksAndNames covers later releases.
-func TestFirstErlangClientCompetesForSingleton(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	t.Parallel()
-	source, o := release.Build(t, release.V01).Source+"/clients/erlang/paxos_kv", beam.All()[0]
-	_, nodes, network := erlclient.StartCluster(t)
-	old := beam.StartErlang(t, o, "old@127.0.0.1", network, "-pa", o.BuildClient(t, source)+"/ebin", "-paxos_kv", "nodes", erlclient.List(nodes))
-	old.Eval("{ok, _} = application:ensure_all_started(paxos_kv), ok")
-	both := []*beam.Node{old, erlclient.Start(t, o, "new@127.0.0.1", network, nodes...)}
-	for _, e := range both {
-		e.LoadErlang("../testdata/single.erl")
-	}
-	old.Eval("ok = single:supervise()")
-	runs(t, both)
-	for round := range 3 {
-		both[(round+1)%2].Eval("ok = single:supervise()")
-		holder, others := runs(t, both)
-		beam.AwaitEval(t, others[0], "catch gen_server:call({via, paxos_kv_singleton, single}, rev)", holder.Eval("single:here()"))
-		both[round%2].Eval("single:stop()")
-		runs(t, []*beam.Node{both[(round+1)%2]})
-	}
 }
 
 // The singletons of a starting node try their locks a limited number at a time, and all start.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // startTeams starts a node with the keys of two teams. One of shop is tied to one of billing.
@@ -52,22 +51,4 @@ func TestRestoreOfPrefixLeavesOtherKeys(t *testing.T) {
 	}
 	require.Regexp(t, `no key.*{billing}`, cluster.OnFirst(t, c, 1, shop, "restore", "--prefix", "{billing}"))
 	require.Regexp(t, `no key.*{typo}`, cluster.OnFirst(t, c, 0, "", "backup", "--prefix", "{typo}"))
-}
-
-// Nodes of earlier releases serve a backup of a prefix. Its ties to other keys are restored in
-// another cluster once that has those keys. Until then, both commands skip the tied keys.
-func TestBackupOfPrefixWithReleases(t *testing.T) {
-	parts.Long(t)
-	release.EachOf(t, release.Since(release.V03), func(t *testing.T, r release.Release) {
-		old, _ := startTeams(t, r.Program)
-		shop := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{shop}")
-		billing := cluster.OnFirst(t, old, 0, "", "backup", "--prefix", "{billing}")
-		c := cluster.New(t, cluster.Setup{Size: 1})
-		c.StartShell(1, "--size", "1").Expect("cluster", cluster.ClusterLine(1, 1))
-		require.Contains(t, cluster.ProgramOnFirst(t, r.Program, c, 0, shop, "restore"), "restored: 1,")
-		require.Contains(t, cluster.OnFirst(t, c, 0, shop, "restore"), "restored: 1,")
-		require.Equal(t, "{shop,limit}\n", cluster.OnFirst(t, c, 0, "", "keys"))
-		require.Contains(t, cluster.OnFirst(t, c, 0, billing, "restore"), "restored: 2,")
-		require.Contains(t, cluster.OnFirst(t, c, 0, shop, "restore"), "restored: 2,")
-	})
 }

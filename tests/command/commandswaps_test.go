@@ -16,7 +16,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // writerFunc is an io.Writer that passes its input to a function.
@@ -96,31 +95,4 @@ func TestDeleteCommandNotifiesHolderInGo(t *testing.T) {
 	require.Zero(t, status, said)
 	expect.Eventually(t, "the holder's notice", func() bool { return lock.Context().Err() != nil })
 	require.ErrorIs(t, context.Cause(lock.Context()), paxoskv.ErrErased)
-}
-
-// The message names the released node, whether the command sends its request to that node or to a
-// current one.
-func TestChangeCommandsNameTheReleasedNode(t *testing.T) {
-	release.EachWithoutSwaps(t, func(t *testing.T, r release.Release) {
-		c, today := cluster.New(t, cluster.Setup{}), cluster.Program(t)
-		for _, s := range []*cluster.Shell{c.StartProgram(today, 1), c.StartProgram(today, 2), c.StartProgram(r.Program, 3)} {
-			s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
-		}
-		run := func(at, want int, line string) string {
-			said, status := cluster.Ask(t, c, c.Cookie(), []int{at}, append(strings.Fields(line), "--timeout", "30s")...)
-			require.Equal(t, want, status, "%s at %d: %s", line, at, said)
-			return said
-		}
-		run(3, 0, "put mutable 1 --mutable")
-		require.Contains(t, run(1, 0, "get mutable -o json"), "{mutable,true}")
-		run(3, 0, "put k 1 --until +1h")
-		require.Contains(t, run(3, 0, "keys -o json"), `"since"`)
-		_, rev, _ := strings.Cut(run(3, 0, "get k -o json"), `"rev":"`)
-		rev, _, _ = strings.Cut(rev, `"`)
-		for _, at := range []int{3, 1} {
-			for _, line := range []string{"swap k 2 --rev " + rev, "delete k", "renew k --until +2h --rev " + rev} {
-				require.Regexp(t, "version.*"+c.Name(3)+".*upgrade", run(at, 1, line))
-			}
-		}
-	})
 }

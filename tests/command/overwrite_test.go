@@ -9,7 +9,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // swapOnFirst changes a key with the command, whatever its rev.
@@ -67,16 +66,6 @@ func TestRestoreOverwritesOnlyMutableKeys(t *testing.T) {
 	swapOnFirst(t, c, "limit", "still_mutable", "PaxosKV")
 	n.Expect("empty jobs", "ok")
 	n.Expect("get job --bucket jobs", "{error,not_found}")
-}
-
-func TestOverwriteRefusesOldNodes(t *testing.T) {
-	old := release.Build(t, release.V02).Program
-	t.Parallel()
-	c := cluster.New(t, cluster.Setup{Size: 1})
-	c.StartProgram(old, 1, "--size", "1").Expect("cluster", cluster.ClusterLine(1, 1))
-	said := cluster.OnFirst(t, c, 1, cluster.BackupOf(`{"key":"a","value":"1","ties":["{mutable,true}"]}`), "restore", "--overwrite")
-	require.Regexp(t, "nothing was put.*version.*cannot change keys", said)
-	cluster.OnFirst(t, c, 3, "", "get", "a")
 }
 
 // bucketBackup returns a backup of one bucket with the mutable key a.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,8 +10,10 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
+	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
@@ -135,13 +138,11 @@ func TestRestoreBoundsBytesInFlight(t *testing.T) {
 	require.Contains(t, cluster.OnFirst(t, c, 0, cluster.BackupOf(lines...), "restore"), "restored: 128,")
 }
 
-// The commands of a release and the current ones read each other's files of one bucket, on the
-// nodes of either version.
-func TestBackupAcrossVersions(t *testing.T) { release.EachSince02(t, backupAcrossVersions) }
-
-func backupAcrossVersions(t *testing.T, r release.Release) {
-	old, current := r.Program, cluster.Program(t)
-	limited := r.Version == release.V02 // it restores one bucket at a time, and cannot raise fencing tokens
+// The commands of the last release and the current ones read each other's files, on the nodes of
+// either version.
+func TestBackupAcrossVersions(t *testing.T) {
+	t.Parallel()
+	old, current := release.Build(t).Program, cluster.Program(t)
 	start := func(t *testing.T, program string) *cluster.Cluster {
 		c := cluster.New(t, cluster.Setup{Size: 1})
 		c.StartProgram(program, 1, "--size", "1", "--emptiable-bucket", "jobs").Expect("cluster", cluster.ClusterLine(1, 1))
@@ -160,21 +161,40 @@ func backupAcrossVersions(t *testing.T, r release.Release) {
 				require.Equal(t, "3\n", cluster.OnFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
 			}
 			other, all := start(t, nodes), cluster.OnFirst(t, c, 0, "", "backup")
-			if limited {
-				require.Contains(t, cluster.ProgramOnFirst(t, old, other, 1, all, "restore"), "nothing was put")
-			} else {
-				require.Contains(t, cluster.ProgramOnFirst(t, old, start(t, nodes), 0, all, "restore"), "restored: 3,")
-			}
+			require.Contains(t, cluster.ProgramOnFirst(t, old, start(t, nodes), 0, all, "restore"), "restored: 3,")
 			require.Contains(t, cluster.OnFirst(t, other, 0, all, "restore"), "restored: 3,")
 			require.Equal(t, "3\n", cluster.OnFirst(t, other, 0, "", "get", "tied", "--bucket", "jobs"))
-			if limited && nodes == old {
-				ahead := cluster.BackupOf(fmt.Sprintf(`{"key":"b","value":"1","rev":"%d.a@h#1"}`, time.Now().Add(time.Hour).UnixMicro()))
-				require.Contains(t, cluster.OnFirst(t, other, 1, ahead, "restore"), "cannot raise fencing tokens")
-				other.StartShell(2, "--size", "1").Expect("get a", "{ok,1}") // a current spare of an old member
-				_, errs, _ := cluster.Command{Cookie: other.Cookie(), Input: ahead}.Run(t, "restore", "--at", other.At(2), "--timeout", "30s")
-				require.Contains(t, errs, "cannot raise fencing tokens")
-				cluster.OnFirst(t, other, 3, "", "get", "b")
-			}
 		})
 	}
+}
+
+func TestRestoreKeepsMutabilityAndTiesToSwappedKeys(t *testing.T) {
+	t.Parallel()
+	parts.Long(t)
+	c, _ := cluster.Start(t, 3, cluster.Setup{})
+	ctx, kv := t.Context(), cluster.JoinAsSpare(t, c)
+	e, err := kv.Put(ctx, "swapped", 1, paxoskv.Mutable())
+	require.NoError(t, err)
+	_, err = kv.Put(ctx, "tied", 1, paxoskv.TiedToKey("swapped"))
+	require.NoError(t, err)
+	saved, err := kv.Swap(ctx, e, 2)
+	require.NoError(t, err)
+	backup, said, status := cluster.OnCluster(t, c, "", "backup")
+	require.Zero(t, status, said)
+	require.NoError(t, kv.Delete(ctx, saved))
+	expect.Eventually(t, "the erasure of the tied key", func() (bool, any) {
+		_, err := kv.Get(ctx, "tied")
+		return errors.Is(err, paxoskv.ErrNotFound), err
+	})
+
+	_, said, status = cluster.OnCluster(t, c, backup, "restore")
+	require.Zero(t, status, said)
+	e, err = kv.Get(ctx, "swapped")
+	require.NoError(t, err)
+	require.EqualValues(t, 2, e.Value)
+	require.True(t, e.Ties.Mutable)
+	_, err = kv.Swap(ctx, e, 3)
+	require.NoError(t, err)
+	_, err = kv.Get(ctx, "tied")
+	require.NoError(t, err)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // mutableLine returns the line of a backup for a mutable key.
@@ -100,15 +99,4 @@ func TestBackupAndRestoreOmitIndexOfEntities(t *testing.T) {
 	run(0, "put", hintKey, "0", "--mutable")
 	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV"), `{"keys":2}`)
 	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV", "--prefix", "{paxos_kv_entity_due}"), "index of entities")
-}
-
-func TestRestoreMarksIndexInReleasedStores(t *testing.T) {
-	release.Each(t, func(t *testing.T, r release.Release) {
-		c := cluster.New(t, cluster.Setup{Size: 1})
-		c.StartProgram(r.Program, 1).Expect("cluster", cluster.ClusterLine(1, 1))
-		for range 2 {
-			require.Contains(t, cluster.OnFirst(t, c, 0, backupWithIndex, "restore"), "restored: 2,")
-			require.Equal(t, "stale\n", cluster.OnFirst(t, c, 0, "", "get", indexKey("a")))
-		}
-	})
 }

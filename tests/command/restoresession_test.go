@@ -14,22 +14,12 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
 	"github.com/paxoskv/paxoskv/tests/support/ports"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
+// The session is closed after the backup.
 func TestRestoreSkipsSessions(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
-	checkRestoreSkipsSessions(t, cluster.Program(t))
-}
-
-func TestRestoreSkipsSessionsOfReleasedBackup(t *testing.T) {
-	parts.Long(t)
-	release.EachOf(t, release.Since(release.V04), func(t *testing.T, r release.Release) { checkRestoreSkipsSessions(t, r.Program) })
-}
-
-// checkRestoreSkipsSessions closes a session after program has saved it.
-func checkRestoreSkipsSessions(t *testing.T, program string) {
 	const token = "a-token-of-this-test"
 	address := fmt.Sprint("127.0.0.1:", ports.One(t))
 	c := cluster.New(t, cluster.Setup{Size: 1})
@@ -52,7 +42,7 @@ func checkRestoreSkipsSessions(t *testing.T, program string) {
 	call("POST", "/locks/leader?session="+session.ID)
 	call("PUT", "/kv/service?session="+session.ID)
 	cluster.Script(t, n, `put indirect 1 --key <<"service">>`, "{ok,1}", "put kept 1", "{ok,1}")
-	file := cluster.ProgramOnFirst(t, program, c, 0, "", "backup")
+	file := cluster.OnFirst(t, c, 0, "", "backup")
 	call("DELETE", "/sessions/"+session.ID)
 	keys := func() string { return cluster.OnFirst(t, c, 0, "", "keys") }
 	expect.Eventually(t, "the keys of the session are erased", func() bool { return keys() == "kept\n" })

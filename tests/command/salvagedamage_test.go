@@ -30,9 +30,9 @@ type stoppedMembers struct {
 	lines []string
 }
 
-func newStoppedMembers(t *testing.T, program string) stoppedMembers {
+func newStoppedMembers(t *testing.T) stoppedMembers {
 	c := cluster.New(t, cluster.Setup{Disk: t.TempDir()})
-	nodes := startMembers(c, program)
+	nodes := startMembers(c)
 	var file strings.Builder
 	for i := range damagedKeys {
 		fmt.Fprintf(&file, `{"key":"key%03d","value":"<<\"%s%s\">>"}`+"\n", i, markerOf(i), strings.Repeat("x", 8000))
@@ -44,16 +44,20 @@ func newStoppedMembers(t *testing.T, program string) stoppedMembers {
 	for _, n := range nodes {
 		n.Kill()
 	}
-	for _, n := range startMembers(c, program) { // a start moves the journals into the tree
+	for _, n := range startMembers(c) {
 		require.Zero(t, n.Exit())
 	}
+	return readStoppedMembers(t, c)
+}
+
+func readStoppedMembers(t *testing.T, c *cluster.Cluster) stoppedMembers {
 	intact, _ := backupOfDirs(t, c, 0, []int{1, 2, 3})
 	return stoppedMembers{c, strings.Split(intact, "\n")}
 }
 
-func startMembers(c *cluster.Cluster, program string) (nodes []*cluster.Shell) {
+func startMembers(c *cluster.Cluster) (nodes []*cluster.Shell) {
 	for number := 1; number <= 3; number++ {
-		nodes = append(nodes, c.StartProgram(program, number))
+		nodes = append(nodes, c.StartShell(number))
 	}
 	for _, n := range nodes {
 		n.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
@@ -131,15 +135,17 @@ func (m stoppedMembers) requireAllKeys(t *testing.T, lines []string) {
 func TestBackupFromDamagedDirectories(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
-	testDamagedDirectories(t, cluster.Program(t))
+	testDamagedDirectories(t, newStoppedMembers(t))
 }
 
-func TestBackupFromDamagedDirectoriesOfRelease(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) { testDamagedDirectories(t, r.Program) })
+func TestBackupFromDamagedDirectoriesOfOldFormat(t *testing.T) {
+	t.Parallel()
+	parts.Long(t)
+	c := cluster.New(t, cluster.Setup{Disk: release.Directories(t, "stopped-0.6")})
+	testDamagedDirectories(t, readStoppedMembers(t, c))
 }
 
-func testDamagedDirectories(t *testing.T, program string) {
-	m := newStoppedMembers(t, program)
+func testDamagedDirectories(t *testing.T, m stoppedMembers) {
 	damagedAll := func(t *testing.T, change func(number int) func(string, []byte)) (dirs []string) {
 		for number := 1; number <= 3; number++ {
 			dirs = append(dirs, m.damaged(t, number, change(number)))

@@ -12,7 +12,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/badvalue"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 func TestScrubRepairsDamageAndNamesLostKeys(t *testing.T) {
@@ -65,17 +64,4 @@ func TestDoctorGivesNextStepForDamagedDirectory(t *testing.T) {
 	require.Regexp(t, `^critical: the data directory of node1\S+ is damaged.*backup --from-dir`, findings[0])
 	require.Regexp(t, `node1\S+ +damaged`, table)
 	require.Contains(t, cluster.OnFirst(t, c, 1, "", "scrub"), "waits to rejoin")
-}
-
-func TestScrubAndDoctorWorkAcrossReleases(t *testing.T) {
-	parts.Long(t)
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		c := cluster.New(t, cluster.Setup{Size: 2, Disk: t.TempDir()})
-		c.StartProgram(r.Program, 2)
-		c.StartShell(1).Expect("cluster", cluster.ClusterLine(2, 1, 2))
-		require.Regexp(t, `node1\S+ +clean .*\nnode2\S+ +unsupported`, cluster.OnFirst(t, c, 1, "", "scrub"))
-		out, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "doctor", "--wait", c.At(1))
-		require.Zero(t, status, errs)
-		require.Regexp(t, `node1\S+ +member`, out)
-	})
 }

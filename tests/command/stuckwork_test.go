@@ -3,22 +3,17 @@ package command
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/store/entitykey"
-	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // The first run of the doctor finds the work, although nothing has made the node count its keys.
@@ -54,31 +49,4 @@ func TestDoctorReportsStuckWorkWithoutFailingOrWaiting(t *testing.T) {
 		require.Regexp(t, `warning: alarms of updates .*"d\\xff".*no \\x1b\[2Jimage\\n.*updates --failing.*updates --retry`, out)
 		require.NotContains(t, out, "all is well")
 	}
-}
-
-func TestStuckWorkIsReportedAcrossReleases(t *testing.T) {
-	parts.Long(t)
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		c := cluster.New(t, cluster.Setup{Size: 1})
-		c.StartProgram(r.Program, 1).Expect("cluster", cluster.ClusterLine(1, 1))
-		m := entitykey.Message{Ticket: entitykey.Ticket{Kind: etf.Atom("audits"), ID: "log"}, Request: []byte{1}}
-		post := func(c *cluster.Cluster) {
-			cluster.OnFirst(t, c, 0, "", "put", term.Format(m.Key()), term.Format(m.Value()))
-		}
-		diagnose := func(c *cluster.Cluster) string {
-			findings, _, status := cluster.Doctor(t, nil, c, c.Cookie(), c.At(1), "--patience", "30s")
-			require.Zero(t, status)
-			return findings[0]
-		}
-		post(c)
-		require.Contains(t, diagnose(c), "audits has no host")
-
-		c = cluster.New(t, cluster.Setup{Size: 1})
-		c.StartShell(1).Expect("cluster", cluster.ClusterLine(1, 1))
-		post(c)
-		require.Contains(t, diagnose(c), `one to "log"`)
-		out, errs, status := cluster.Command{Program: r.Program, Cookie: c.Cookie()}.Run(t, "doctor", c.At(1))
-		require.Zero(t, status, errs)
-		require.True(t, strings.HasPrefix(out, "all is well"), out)
-	})
 }

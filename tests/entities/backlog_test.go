@@ -19,7 +19,6 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // plainWatches is how many predecessors an Erlang host can watch on a node without watch_absence.
@@ -224,27 +223,6 @@ func TestErlangHostForgetsDroppedAndMovedMessages(t *testing.T) {
 		s.join(s.b)
 		awaitWaiting(2)
 	}}})
-}
-
-// The node has no watch_absence, and more predecessors are awaited than get a plain watch.
-func TestErlangHostAwaitsPredecessorsOnOldStore(t *testing.T) {
-	beam.Need(t, beam.Erlang)
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		members, network, _ := release.StartNode(t, r)
-		caller := startSpare(t, "caller", members, network, 0)
-		kv, err := paxoskv.Of(caller.node)
-		require.NoError(t, err)
-		nodes := scene{store: kv, caller: caller, a: startErlang(t, otp25, erlclient.Source, "a", network, members[0].Name)}
-		play(t, nodes, []scenario{{"fallback", func(s *scene) {
-			s.begin(ledgers, s.a)
-			others := s.otherKind("others")
-			defer others.end()
-			others.begin(ledgers, s.a)
-			s.runChain(60, s, others)
-
-			s.releaseFollowers(plainWatches + 76)
-		}}})
-	})
 }
 
 // The budget of the node has room for about 100 keys of the set, and a few plain watches.

@@ -62,25 +62,6 @@ func reusedKeyIsRefused(s *scene) {
 	s.requireNotes(id, "first second")
 }
 
-// requireComparisonSurvivesRollback moves an entity from the current host a to the old host b, and
-// back. The old host returns its receipts, and neither reads nor writes fingerprints.
-func (u *upgrade) requireComparisonSurvivesRollback() {
-	s := u.otherKind("compared")
-	defer s.end()
-	s.begin(ledgers, s.a, s.b)
-	id, ofNew, ofOld, other := s.id(s.a), comparingKeyOf("new"), comparingKeyOf("old"), action{Note: "other"}
-	s.once(id, ofNew, action{Note: "first"}).returns(noted(1))
-	s.drain(s.a)
-	await(s, "the host has stopped", true, func() bool { return s.a.hasStopped(s.kind) })
-	s.once(id, ofNew, other).returns(noted(1))
-	s.once(id, ofOld, action{Note: "second"}).returns(noted(2))
-	s.join(s.a)
-	s.drain(s.b)
-	s.once(id, ofNew, other).returns(keyReused)
-	s.once(id, ofOld, other).returns(noted(2))
-	s.requireNotes(id, "first second")
-}
-
 // fingerprintedRequests has each kind of term, and those whose encodings differ between releases of
 // OTP. Large maps have an order of their own.
 const fingerprintedRequests = `

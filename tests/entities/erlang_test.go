@@ -114,19 +114,19 @@ func (e *erlangDriver) host(kind string, o options) {
 	if o.impatient {
 		silence = "5000"
 	}
-	var recent string // the options that release 0.4 refuses
+	var optional string
 	if o.alarms || o.version > 0 {
-		recent = fmt.Sprintf(", alarms => %t, version => %d", o.alarms, o.version)
+		optional = fmt.Sprintf(", alarms => %t, version => %d", o.alarms, o.version)
 	}
 	if o.deadline > 0 {
-		recent += fmt.Sprint(", deadline => ", o.deadline.Milliseconds())
+		optional += fmt.Sprint(", deadline => ", o.deadline.Milliseconds())
 	}
 	if o.repeatable {
-		recent += ", repeatable => true"
+		optional += ", repeatable => true"
 	}
 	e.Eval("application:set_env(paxos_kv, silence, %s)", silence)
 	e.Eval("counter:supervise(%s, paxos_kv_entity:child_spec(%[1]s, %s, #{idle => %s, remember => %t, shutdown => %d%s}))",
-		kind, module, idle, o.remember, o.shutdown.Milliseconds(), recent)
+		kind, module, idle, o.remember, o.shutdown.Milliseconds(), optional)
 }
 
 func (e *erlangDriver) standBy(name string) {

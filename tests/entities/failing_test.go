@@ -7,11 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
-	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -225,36 +223,4 @@ func listedSingleton(o operator) {
 	table, _ := o.entity(3)
 	require.Regexp(o, o.kind+`'? +singleton +`+o.a.name(), table)
 	require.Empty(o, o.rows(3), "scripts take each line for a host")
-}
-
-// requireFailuresOfOldHosts runs while all hosts have a release that neither stores the origin of a
-// failure nor retries. They must ignore what a later host has stored.
-func (u *upgrade) requireFailuresOfOldHosts() {
-	o := newOperator(u.otherKind("failing"), u.network)
-	defer o.end()
-	withAlarms := ledgers
-	withAlarms.alarms = true
-	o.begin(withAlarms, o.a)
-
-	sleeper := o.id(o.a)
-	o.act(sleeper, action{Note: "set", Alarm: after(time.Hour)}).returns(noted(1))
-	o.do(opStop, sleeper).returns("ok")
-	record := o.record(sleeper)
-	record.Alarm = entitykey.Alarm{At: 1, Wake: 1, Token: 1, Failures: 1}
-	err := o.store.Txn().Set(o.recordKey(sleeper), record.Value(entitykey.Idle)).
-		Set(record.Alarm.Hint(sleeper).Key(etf.Atom(o.kind)), entitykey.Failure{Failures: 1, Error: "down"}.HintValue()).Commit(apptest.Context(o))
-	require.NoError(o, err)
-	o.awaitNotes(sleeper, "set alarm")
-
-	id := o.id(o.a)
-	ticket := o.failMessage(o.a, id)
-	failing := o.onlyRow(0, id, "--failing")
-	require.Contains(o, failing.Error, "no_database")
-	require.Empty(o, failing.FailedOn, "the stored origin is that of an earlier failure")
-	retried := o.onlyRow(1, id, "--retry")
-	require.Equal(o, "not_run", retried.Result)
-	require.Contains(o, retried.Error, "upgrade")
-
-	require.Equal(o, 1, o.onlyRow(0, ticket.ID, "--delete", "--drop-messages").DroppedMessages)
-	o.awaitMessages()
 }

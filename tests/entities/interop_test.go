@@ -115,30 +115,30 @@ type competitor struct {
 func TestGoErlangAndReleasedClientCompeteForSingleton(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
-	release.EachSince02(t, func(t *testing.T, r release.Release) {
-		s := startStore(t)
-		released := erlangCompetitor(s.startErlang(t, otp25, r.Source+"/clients/erlang/paxos_kv", "released"))
-		all := []competitor{released, goCompetitor(t, s.goMember(t, 1)),
-			erlangCompetitor(s.startErlang(t, otp25, erlclient.Source, "current"))}
-		released.standBy()
-		running, token := awaitWinner(t, all)
-		for _, other := range all[1:] {
-			other.standBy()
+	t.Parallel()
+	r := release.Build(t)
+	s := startStore(t)
+	released := erlangCompetitor(s.startErlang(t, otp25, r.Source+"/clients/erlang/paxos_kv", "released"))
+	all := []competitor{released, goCompetitor(t, s.goMember(t, 1)),
+		erlangCompetitor(s.startErlang(t, otp25, erlclient.Source, "current"))}
+	released.standBy()
+	running, token := awaitWinner(t, all)
+	for _, other := range all[1:] {
+		other.standBy()
+	}
+	winners := []string{running.name}
+	for round := range 3 {
+		if round == 2 {
+			released.standBy()
 		}
-		winners := []string{running.name}
-		for round := range 3 {
-			if round == 2 {
-				released.standBy()
-			}
-			running.resign()
+		running.resign()
 
-			previous := token
-			running, token = awaitWinner(t, all)
-			require.Greater(t, token, previous)
-			winners = append(winners, running.name)
-		}
-		require.ElementsMatch(t, []string{all[0].name, all[1].name, all[2].name, released.name}, winners)
-	})
+		previous := token
+		running, token = awaitWinner(t, all)
+		require.Greater(t, token, previous)
+		winners = append(winners, running.name)
+	}
+	require.ElementsMatch(t, []string{all[0].name, all[1].name, all[2].name, released.name}, winners)
 }
 
 // awaitWinner waits until all nodes find the singleton on one of them, and checks that no other

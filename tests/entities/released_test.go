@@ -2,7 +2,6 @@ package entities
 
 import (
 	"encoding/json"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,11 +11,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// withMessages has the releases whose hosts accept keyed calls and messages.
-var withMessages = release.Since(release.V06)
-
-// releasedDriver is a Go node of a release, in a child process. That runs the goDriver and the
-// counter or the ledger of the release, with the files in testdata.
+// releasedDriver is a Go node of the last release, in a child process. That runs the goDriver and
+// the counter or the ledger of the release, with the file in testdata.
 type releasedDriver struct {
 	// driver is nil. It stands for the methods that no scenario uses with an old node.
 	driver
@@ -27,11 +23,7 @@ type releasedDriver struct {
 }
 
 func startReleased(t *testing.T, r release.Release, c memberConfig, logs *spawn.Logs) *releasedDriver {
-	files := []string{"member_test.go", "testdata/serve_test.go"}
-	if slices.Contains(withMessages, r.Version) {
-		files = append(files, "testdata/serveledgers_test.go")
-	}
-	program := r.BuildTests(t, "tests/entities", files...)
+	program := r.BuildTests(t, "tests/entities", "testdata/serve_test.go")
 	config, err := json.Marshal(c)
 	require.NoError(t, err)
 	p, err := spawn.Start(spawn.Main(), logs, program, []string{"-test.run=^TestServe$"}, []string{memberEnv + "=" + string(config)})

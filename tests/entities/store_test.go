@@ -2,7 +2,6 @@ package entities
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -143,52 +142,17 @@ func emptyingKeepsState(s *scene) {
 	require.Equal(s, 1, s.a.passes(inInit, id))
 }
 
-// A Go spare and an Erlang client share a kind on a store of each release. Release 0.3 has all that
-// entities need. Earlier releases cannot store changed values, and the error says so.
+// A Go spare and an Erlang client share a kind on a store of the last release.
 func TestEntitiesOnReleasedStore(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.Each(t, func(t *testing.T, r release.Release) {
-		members, network, _ := release.StartNode(t, r)
-		g := startSpare(t, "go", members, network, 0)
-		kv, err := paxoskv.Of(g.node)
-		require.NoError(t, err)
-		nodes := scene{store: kv, caller: startSpare(t, "caller", members, network, 0), a: g,
-			b: startErlang(t, otp25, erlclient.Source, "b", network, members[0].Name)}
-		if !r.Version.HasSwaps() {
-			play(t, nodes, []scenario{{"refusal", storeCannotSwap}})
-			return
-		}
-		play(t, nodes, []scenario{{"first use", firstUse}, {"join and drain", joinAndDrain},
-			{"rolling deploy", rollingDeploy}, {"erased host key", erasedHostKey}, {"handover", singletonHandover}})
-		if slices.Contains(release.Between(release.V03, release.V04), r.Version) {
-			play(t, nodes, []scenario{{"alarms", alarmsOnOldStore}})
-		} else {
-			play(t, nodes, []scenario{{"alarms", alarmAfterIdleStop}})
-		}
-	})
-}
-
-// An old store node cannot return the quorum's time, so the alarm waits on the Erlang host b. A Go
-// host reads the members' clocks itself.
-func alarmsOnOldStore(s *scene) {
-	s.begin(options{alarms: true}, s.b)
-	id, at := s.id(s.a), after(0)
-	s.setAlarm(id, at)
-	expect.Eventually(s, "a warning about alarms", func() (bool, any) {
-		log := s.b.(*erlangDriver).Eval("counter:logged()")
-		return strings.Contains(log, "alarms of entities wait"), log
-	})
-	s.join(s.a)
-	s.awaitFired(s.a, id, at, 1)
-	require.Empty(s, s.b.firings(id))
-}
-
-func storeCannotSwap(s *scene) {
-	s.begin(options{}, s.a, s.b)
-	for _, d := range []driver{s.a, s.b} {
-		id := s.id(d)
-		require.Regexp(s, `^{error,{start_failed,.*node1@127.0.0.1.* changed values.*upgrade`, s.call(id, "add").result())
-		require.Zero(s, d.passes(inInit, id))
-		s.awaitRecord(id, "none")
-	}
+	t.Parallel()
+	r := release.Build(t)
+	members, network, _ := release.StartNode(t, r)
+	g := startSpare(t, "go", members, network, 0)
+	kv, err := paxoskv.Of(g.node)
+	require.NoError(t, err)
+	nodes := scene{store: kv, caller: startSpare(t, "caller", members, network, 0), a: g,
+		b: startErlang(t, otp25, erlclient.Source, "b", network, members[0].Name)}
+	play(t, nodes, []scenario{{"first use", firstUse}, {"join and drain", joinAndDrain},
+		{"rolling deploy", rollingDeploy}, {"erased host key", erasedHostKey}, {"handover", singletonHandover}, {"alarms", alarmAfterIdleStop}})
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
@@ -21,56 +20,34 @@ import (
 )
 
 // The hosts are two of the store's three members.
-func TestGoHostsUpgrade(t *testing.T) { release.EachOf(t, release.Since(release.V04), upgradeGoHosts) }
-
-func upgradeGoHosts(t *testing.T, r release.Release) {
-	u := startUpgrade(t, r)
+func TestGoHostsUpgrade(t *testing.T) {
+	t.Parallel()
+	u := startUpgrade(t)
 	u.beginOnOldHosts(u.old[0], u.old[1])
 	u.replaceHost(&u.a, func() driver { return u.replaceMember(0) })
-	u.requireCauseOnlyForNewCallers()
-	if u.lacksIndex() {
-		u.requireAlarmRefused()
-	} else {
-		u.requireForceAcceptedByOldHost()
-	}
 	u.replaceHost(&u.b, func() driver { return u.replaceMember(1) })
 	u.replaceMember(2)
 	u.finish()
-	if u.lacksIndex() {
-		u.playWithOldHost(startReleased(t, u.release, u.config("late@127.0.0.1"), u.logs))
-	}
 }
 
 // The hosts are clients of the first member. It is upgraded before them, and the others after them.
 func TestErlangHostsUpgrade(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachOf(t, release.Since(release.V04), upgradeErlangHosts)
-}
-
-func upgradeErlangHosts(t *testing.T, r release.Release) {
-	u := startUpgrade(t, r)
+	t.Parallel()
+	u := startUpgrade(t)
 	source := u.release.Source + "/clients/erlang/paxos_kv"
 	a, b := u.startErlang(source, "a"), u.startErlang(source, "b")
 	u.beginOnOldHosts(a, b)
 	u.replaceMember(0)
 	u.replaceHost(&u.a, func() driver { return u.replaceErlang(a) })
-	u.requireCauseOnlyForNewCallers()
-	if u.lacksIndex() {
-		u.requireAlarmRefused()
-	} else {
-		u.requireForceAcceptedByOldHost()
-	}
 	u.replaceHost(&u.b, func() driver { return u.replaceErlang(b) })
 	u.replaceMember(1)
 	u.replaceMember(2)
 	u.finish()
-	if u.lacksIndex() {
-		u.playWithOldHost(u.startErlang(source, "late"))
-	}
 }
 
-// upgrade is a scene whose nodes begin with a release, except for the caller. Each node calls
-// entities all the time, until just before its own stop.
+// upgrade is a scene whose nodes begin with the last release, except for the caller. Each node
+// calls entities all the time, until just before its own stop.
 type upgrade struct {
 	scene
 	release release.Release
@@ -87,7 +64,8 @@ type upgrade struct {
 	calls  map[driver]map[string]pending
 }
 
-func startUpgrade(t *testing.T, r release.Release) *upgrade {
+func startUpgrade(t *testing.T) *upgrade {
+	r := release.Build(t)
 	c := cluster.New(t, cluster.Setup{EPMD: true})
 	u := &upgrade{scene: scene{T: t, kind: "upgraded"}, release: r,
 		network: erlclient.Network(c), logs: new(spawn.Logs),
@@ -108,9 +86,6 @@ func startUpgrade(t *testing.T, r release.Release) *upgrade {
 	return u
 }
 
-// lacksIndex reports whether the old hosts have no index, and so no alarms.
-func (u *upgrade) lacksIndex() bool { return u.release.Version == release.V04 }
-
 func (u *upgrade) config(name string) memberConfig { return memberAmongThree(u.network, name) }
 
 // memberAmongThree describes a node that connects to the first three of a network.
@@ -124,15 +99,8 @@ func (u *upgrade) startErlang(source, name string) *erlangDriver {
 	return startErlang(u.T, otp25, source, name, u.network, cluster.Name(1))
 }
 
-// replaceMember first waits until the previous replacement confirms the holders of the host keys.
-// A current member does that in its own stop. An old one exits at once, and the hosts would lose
-// their keys.
+// replaceMember stops a member of the release cleanly, and starts a current one with its name.
 func (u *upgrade) replaceMember(i int) driver {
-	for _, g := range u.current {
-		expect.Eventually(u, "no holder on "+g.name()+" depends on the member", func() bool {
-			return !bucket.OfNode(g.node).Driver.HoldersDependOn([]string{u.old[i].name()})
-		})
-	}
 	u.old[i].close()
 	g := startMember(u.T, u.config(u.old[i].name()), u.logs)
 	u.current = append(u.current, g)
@@ -161,9 +129,6 @@ func (u *upgrade) beginOnOldHosts(a, b driver) {
 	u.counts = map[string]int{u.id(a): 0, u.id(b): 0}
 	for _, d := range []driver{a, b, u.caller} {
 		u.startCalls(d)
-	}
-	if u.lacksIndex() {
-		u.awaitHints() // there are none
 	}
 	u.options.alarms = true
 }
@@ -208,35 +173,6 @@ func (u *upgrade) replaceHost(host *driver, replace func() driver) {
 	}
 }
 
-// requireAlarmRefused uses an entity on a, which is upgraded first.
-func (u *upgrade) requireAlarmRefused() {
-	u.call(u.resting[0], fmt.Sprintf("{alarm,%d}", after(time.Hour))).returns("{ok,old_hosts}")
-}
-
-// requireCauseOnlyForNewCallers blocks an entity on a. The old caller b would take an error with a
-// cause for an unknown reply, and return indeterminate.
-func (u *upgrade) requireCauseOnlyForNewCallers() {
-	id := u.resting[0]
-	u.castBehindHold(id)
-	u.awaitCause(u.caller, id, "held")
-	u.awaitUnavailable(u.b, id)
-	u.a.set(held, id, false)
-}
-
-// requireForceAcceptedByOldHost deletes entities of b with the option force, which it lacks.
-func (u *upgrade) requireForceAcceptedByOldHost() {
-	id := u.id(u.b)
-	u.call(id, "add").returns("{ok,1}")
-	u.do(opForceDelete, id).returns("ok")
-	u.requireNoRecord(id)
-
-	u.call(id, "add").returns("{ok,1}")
-	command := cluster.Command{Cookie: u.network.Cookie, Mapper: u.network.EPMDPort}
-	_, errs, status := command.Run(u.T, "entity", u.kind, id, "--delete", "--force", "--at", u.caller.name(), "--timeout", "30s")
-	require.Zero(u, status, errs)
-	u.requireNoRecord(id)
-}
-
 // finish checks that no call has failed, and that all entities have their counts and their hints.
 func (u *upgrade) finish() {
 	for from := range u.calls {
@@ -253,10 +189,4 @@ func (u *upgrade) finish() {
 	u.awaitRecord(u.finished, "{idle,1}")
 	u.awaitPoll(u.a, after(0))
 	u.end()
-}
-
-func (u *upgrade) playWithOldHost(old driver) {
-	nodes := scene{a: old, b: u.b, caller: u.caller, store: u.store}
-	playTogether(u.T, nodes, oldHostScenarios)
-	play(u.T, nodes, []scenario{{"old host: killed", killedOldHost}})
 }

@@ -10,69 +10,30 @@ import (
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
-	"github.com/paxoskv/paxoskv/tests/support/cluster"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // The hosts are two of the store's three members.
 func TestGoHostsUpgradeWithReceiptsAndMessages(t *testing.T) {
-	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
-		u := startUpgrade(t, r)
-		u.a, u.b = u.old[0], u.old[1]
-		u.keepReceiptsAndMessages(func() driver { return u.replaceMember(0) }, func() driver { return u.replaceMember(1) })
-	})
+	t.Parallel()
+	u := startUpgrade(t)
+	u.a, u.b = u.old[0], u.old[1]
+	u.keepReceiptsAndMessages(func() driver { return u.replaceMember(0) }, func() driver { return u.replaceMember(1) })
 }
 
 // The hosts are clients of a store that stays at the release.
 func TestErlangHostsUpgradeWithReceiptsAndMessages(t *testing.T) {
 	beam.Need(t, beam.Erlang)
-	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
-		u := startUpgrade(t, r)
-		source := r.Source + "/clients/erlang/paxos_kv"
-		a, b := u.startErlang(source, "a"), u.startErlang(source, "b")
-		u.a, u.b = a, b
-		u.keepReceiptsAndMessages(func() driver { return u.replaceErlang(a) }, func() driver { return u.replaceErlang(b) })
-	})
-}
-
-// The hosts and the command of the release write the backup, which gets into a current cluster. It
-// also has a fingerprint from a current host.
-func TestReleasedBackupHasReceiptsAndMessages(t *testing.T) {
-	release.EachOf(t, withMessages, func(t *testing.T, r release.Release) {
-		u := startUpgrade(t, r)
-		u.a, u.b = u.old[0], u.old[1]
-		u.begin(ledgers, u.a, u.b)
-		work := u.leaveWork(u.a, u.b)
-		compared, key := u.otherKind("compared"), comparingKeyOf("k")
-		compared.begin(ledgers, startMember(t, u.config("current@127.0.0.1"), u.logs))
-		compared.once("id", key, action{Note: "first"}).returns(noted(1))
-		command := cluster.Command{Program: r.Program, Cookie: u.network.Cookie, Mapper: u.network.EPMDPort}
-		backup, errs, status := command.Run(t, "backup", "--at", cluster.Name(1), "--timeout", "30s")
-		require.Zero(t, status, errs)
-
-		members, network, _ := release.StartNode(t, release.Release{Program: cluster.Program(t)})
-		command = cluster.Command{Cookie: network.Cookie, Mapper: network.EPMDPort, Input: backup}
-		_, errs, status = command.Run(t, "restore", "--at", members[0].Name, "--timeout", "30s")
-		require.Zero(t, status, errs)
-		host, caller := startSpare(t, "host", members, network, 0), startSpare(t, "caller", members, network, 0)
-		restored := scene{T: t, kind: u.kind, store: caller.store(), caller: caller}
-		defer restored.end()
-		restored.begin(ledgers, host)
-		work.requireFinished(&restored)
-		restored.awaitMessages()
-
-		compared = restored.otherKind("compared")
-		defer compared.end()
-		compared.begin(ledgers, host)
-		compared.once("id", key, action{Note: "other"}).returns(keyReused)
-		compared.once("id", key, action{Note: "first"}).returns(noted(1))
-	})
+	t.Parallel()
+	u := startUpgrade(t)
+	source := u.release.Source + "/clients/erlang/paxos_kv"
+	a, b := u.startErlang(source, "a"), u.startErlang(source, "b")
+	u.a, u.b = a, b
+	u.keepReceiptsAndMessages(func() driver { return u.replaceErlang(a) }, func() driver { return u.replaceErlang(b) })
 }
 
 // keepReceiptsAndMessages replaces the ledgers on a and then on b, during keyed calls to both.
 // While a is new and b is old, messages and their followers go in both directions.
 func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
-	u.requireFailuresOfOldHosts()
 	u.begin(ledgers, u.a, u.b)
 	onA, onB := u.leaveWork(u.a, u.b), u.leaveWork(u.b, u.a)
 	loads := make(map[string]pending)
@@ -84,7 +45,6 @@ func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
 
 	u.swapHost(&u.a, replaceA)
 	onA.requireFinished(&u.scene)
-	u.requireComparisonSurvivesRollback()
 	sender, receiver, follower := u.id(u.a), u.id(u.b), u.id(u.a)
 	u.post(sender, u.to(receiver, "first"), u.to(receiver, "timer").at(after(soon)).following(),
 		u.to(follower, "follower").following())

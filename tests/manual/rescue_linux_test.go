@@ -13,7 +13,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // rescue removes the directory of a running node, copies it with the documented loop, kills the
@@ -54,16 +53,4 @@ func TestRemovedFilesAreRescued(t *testing.T) {
 			node.Restart().Expect("get key", "{ok,1}")
 		})
 	}
-}
-
-// A node of release 0.6 has its latest writes in journals, which have other names.
-func TestRemovedFilesOfReleaseAreRescued(t *testing.T) {
-	release.EachOf(t, []release.Version{release.V06}, func(t *testing.T, r release.Release) {
-		c := cluster.New(t, cluster.Setup{Size: 1, Disk: t.TempDir()})
-		node := c.StartProgram(r.Program, 1)
-		node.Expect("put key 1", "{ok,1}")
-
-		rescue(t, node, c.Disk(1))
-		c.StartShell(1).Expect("get key", "{ok,1}")
-	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/parts"
-	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
 // absentMember is a cluster of three with a mutable key, whose third member is about to stop.
@@ -18,10 +17,9 @@ type absentMember struct {
 	nodes map[int]*cluster.Shell
 }
 
-// startAbsentMember starts two current nodes, and a third with the given program.
-func startAbsentMember(t *testing.T, setup cluster.Setup, third string) *absentMember {
+func startAbsentMember(t *testing.T, setup cluster.Setup) *absentMember {
 	c := cluster.New(t, setup)
-	a := &absentMember{t, c, map[int]*cluster.Shell{1: c.StartShell(1), 2: c.StartShell(2), 3: c.StartProgram(third, 3)}}
+	a := &absentMember{t, c, map[int]*cluster.Shell{1: c.StartShell(1), 2: c.StartShell(2), 3: c.StartShell(3)}}
 	for _, s := range a.nodes {
 		s.Expect("cluster", cluster.ClusterLine(3, 1, 2, 3))
 	}
@@ -52,13 +50,6 @@ func (a *absentMember) requireSwapped(at ...int) {
 	}
 }
 
-func (a *absentMember) requireRefused(at int, why string) {
-	a.t.Helper()
-	said, status := a.swap(at)
-	require.Equal(a.t, 1, status, said)
-	require.Contains(a.t, said, why)
-}
-
 // restart stops nodes, and starts them again when all have stopped.
 func (a *absentMember) restart(numbers ...int) {
 	for _, number := range numbers {
@@ -69,45 +60,23 @@ func (a *absentMember) restart(numbers ...int) {
 	}
 }
 
-func TestSwapIsRefusedAfterRestartWhileOldMemberIsDown(t *testing.T) {
-	release.EachWithoutSwaps(t, func(t *testing.T, r release.Release) {
-		a := startAbsentMember(t, cluster.Setup{Disk: t.TempDir()}, r.Program)
-		tooOld := "the version of " + a.c.Name(3) + " cannot"
-		a.requireRefused(2, tooOld)
-		a.nodes[3].Kill()
-		a.restart(1)
-		a.requireRefused(1, tooOld)
-		a.restart(1, 2)
-		a.requireRefused(1, "the member "+a.c.Name(3)+" is disconnected")
-		a.c.StartProgram(r.Program, 3).Expect("get k", "{ok,1}")
-	})
-}
-
 func TestSwapSucceedsAfterRestartsWhileMemberIsDown(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	for name, program := range map[string]func(*testing.T) string{
-		"current":  func(t *testing.T) string { return cluster.Program(t) },
-		"released": func(t *testing.T) string { return release.Build(t, release.V03).Program },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a := startAbsentMember(t, cluster.Setup{Disk: t.TempDir()}, program(t))
-			a.requireSwapped(1, 2, 3)
-			a.nodes[3].Kill()
-			a.restart(1)
-			a.requireSwapped(1)
-			a.restart(1, 2)
-			a.requireSwapped(1, 2)
-		})
-	}
+	a := startAbsentMember(t, cluster.Setup{Disk: t.TempDir()})
+	a.requireSwapped(1, 2, 3)
+	a.nodes[3].Kill()
+	a.restart(1)
+	a.requireSwapped(1)
+	a.restart(1, 2)
+	a.requireSwapped(1, 2)
 }
 
 // In-memory members have no marks, so the new node depends on what the others report.
 func TestNewNodeSwapsWhileInMemoryMemberIsDown(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	a := startAbsentMember(t, cluster.Setup{}, cluster.Program(t))
+	a := startAbsentMember(t, cluster.Setup{})
 	a.requireSwapped(1, 2)
 	a.nodes[3].Kill()
 	a.c.StartShell(4)

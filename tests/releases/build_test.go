@@ -17,31 +17,15 @@ func TestBuildNode(t *testing.T) {
 	require.FileExists(t, cluster.Program(t))
 }
 
-func TestBuildReleasedNodes(t *testing.T) {
-	for _, v := range release.All {
-		require.FileExists(t, release.BuildInEveryRun(t, v).Program)
-	}
-}
-
-func TestBuildReleasedSupervisors(t *testing.T) {
-	for _, v := range release.Included(supervisorReleases) {
-		require.FileExists(t, buildSupervisor(t, release.Build(t, v)))
-	}
+func TestBuildReleasedNode(t *testing.T) {
+	require.FileExists(t, release.Build(t).Program)
 }
 
 func TestBuildReleasedClients(t *testing.T) {
 	beam.Need(t, beam.Elixir)
-	for _, v := range release.Included(release.All) {
-		libs := beam.All()[0].Output(t, clientLibs(release.Build(t, v)))
-		require.FileExists(t, libs+"/paxos_kv/ebin/paxos_kv.beam")
-		require.FileExists(t, libs+"/paxos_kv_client/ebin/Elixir.PaxosKV.Client.beam")
-	}
-}
-
-// buildSupervisor returns the program in testdata, compiled with a release.
-func buildSupervisor(t *testing.T, r release.Release) string {
-	t.Helper()
-	return r.BuildTests(t, "sup", "../tests/releases/testdata/releasedsupervisor_test.go")
+	libs := beam.All()[0].Output(t, clientLibs(release.Build(t)))
+	require.FileExists(t, libs+"/paxos_kv/ebin/paxos_kv.beam")
+	require.FileExists(t, libs+"/paxos_kv_client/ebin/Elixir.PaxosKV.Client.beam")
 }
 
 // clientLibs is the build of both clients of a release, as Mix has them in _build/test/lib. It

@@ -1,4 +1,3 @@
-// Package releases tests rolling upgrades from each release, mixed clusters, and that released
-// flags, routes, metrics and clients still work. How one feature behaves with older nodes is tested
-// beside that feature.
+// Package releases tests the rolling upgrade from the last release, that its flags, routes, metrics
+// and clients still work, and that the backups and data directories of all releases open whole.
 package releases

@@ -3,9 +3,7 @@ package releases
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -22,15 +20,15 @@ import (
 
 // Scripts go on: every command and flag that was released is still taken. A hidden one is enough.
 func TestReleasedFlagsAreAccepted(t *testing.T) {
-	release.Each(t, func(t *testing.T, r release.Release) {
-		require.Empty(t, untaken(t, r.Program, cluster.Program(t)))
-	})
+	t.Parallel()
+	r := release.Build(t)
+	require.Empty(t, untaken(t, r.Program, cluster.Program(t)))
 }
 
 // The comparison of flags detects a flag that a program lacks.
 func TestReleasedFlagsDetectsMissingFlag(t *testing.T) {
 	t.Parallel()
-	require.Contains(t, untaken(t, cluster.Program(t), release.Build(t, release.V01).Program), " --former-cookie")
+	require.Contains(t, untaken(t, cluster.Program(t), release.Build(t).Program), " --in-memory")
 }
 
 var (
@@ -70,13 +68,13 @@ func untaken(t *testing.T, program, by string) (lacks []string) {
 // today's, which is tested against the server.
 func TestReleasedHTTPAPIIsServed(t *testing.T) {
 	const description = "internal/serve/web/openapi.json"
-	release.Each(t, func(t *testing.T, r release.Release) {
-		var old, now any
-		require.NoError(t, json.Unmarshal([]byte(r.Read(t, description)), &old))
-		require.NoError(t, json.Unmarshal([]byte(release.Current().Read(t, description)), &now))
-		require.Empty(t, missing(old, now, ""))
-		require.NotEmpty(t, missing(now, map[string]any{}, ""))
-	})
+	t.Parallel()
+	r := release.Build(t)
+	var old, now any
+	require.NoError(t, json.Unmarshal([]byte(r.Read(t, description)), &old))
+	require.NoError(t, json.Unmarshal([]byte(release.Current().Read(t, description)), &now))
+	require.Empty(t, missing(old, now, ""))
+	require.NotEmpty(t, missing(now, map[string]any{}, ""))
 }
 
 // missing lists what one description has and another lacks.
@@ -109,36 +107,32 @@ func missing(old, now any, at string) (lacks []string) {
 	return lacks
 }
 
-// Erlang and Elixir nodes go on: the clients of each release pass their own tests with nodes of
+// Erlang and Elixir nodes go on: the clients of the last release pass their own tests with nodes of
 // today. The Elixir one uses the Erlang one.
 func TestReleasedClientsPassTheirTests(t *testing.T) {
 	beam.Need(t, beam.Elixir)
-	release.Each(t, func(t *testing.T, r release.Release) {
-		_, nodes, network := erlclient.StartCluster(t)
-		o := beam.All()[0]
-		dir := o.Dir(t, r.Source+"/clients/erlang", r.Source+"/clients/elixir")
-		o.Install(t, clientLibs(r), dir+"/elixir/_build/test/lib")
-		env := []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + erlclient.NodeNames(nodes[1:])}
-		said := erlclient.Mix(t, o, dir, network, env, "test", "--no-compile", "--no-deps-check")
-		require.Regexp(t, `[1-9]\d* tests, 0 failures\n`, said)
-		require.NotContains(t, said, "left out")
-	})
+	t.Parallel()
+	r := release.Build(t)
+	_, nodes, network := erlclient.StartCluster(t)
+	o := beam.All()[0]
+	dir := o.Dir(t, r.Source+"/clients/erlang", r.Source+"/clients/elixir")
+	o.Install(t, clientLibs(r), dir+"/elixir/_build/test/lib")
+	env := []string{"PAXOSKV_COOKIE=" + network.Cookie, "PAXOSKV_NODES=" + erlclient.NodeNames(nodes[1:])}
+	said := erlclient.Mix(t, o, dir, network, env, "test", "--no-compile", "--no-deps-check")
+	require.Regexp(t, `[1-9]\d* tests, 0 failures\n`, said)
+	require.NotContains(t, said, "left out")
 }
 
 // Dashboards and alerts go on: each metric has its name and labels. The page that lists them is
 // tested against the server.
 func TestReleasedMetricsKeepNamesAndLabels(t *testing.T) {
 	metrics := func(t *testing.T, r release.Release) []string {
-		path := "docs/reference/metrics.md"
-		if _, err := os.Stat(filepath.Join(r.Source, path)); err != nil {
-			path = "docs/monitoring.md" // in releases whose manual is one directory
-		}
-		page := r.Read(t, path)
+		page := r.Read(t, "docs/reference/metrics.md")
 		return regexp.MustCompile("`paxoskv_[a-z_]+(?:{[a-z,]+})?`").FindAllString(page, -1)
 	}
-	release.Each(t, func(t *testing.T, r release.Release) {
-		old := metrics(t, r)
-		require.Greater(t, len(old), 20)
-		require.Subset(t, metrics(t, release.Current()), old)
-	})
+	t.Parallel()
+	r := release.Build(t)
+	old := metrics(t, r)
+	require.Greater(t, len(old), 20)
+	require.Subset(t, metrics(t, release.Current()), old)
 }

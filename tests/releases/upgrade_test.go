@@ -18,22 +18,20 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// TestRollingUpgradeKeepsServing replaces the nodes of each release by current ones, one at a time
-// while puts continue, and downgrades one of them on the way. The commands of both versions run at
-// each step.
-func TestRollingUpgradeKeepsServing(t *testing.T) { release.Each(t, upgradeFrom) }
-
-func upgradeFrom(t *testing.T, r release.Release) {
-	old, today := r.Program, cluster.Program(t)
+// TestRollingUpgradeKeepsServing replaces the nodes of the last release by current ones, one at a
+// time while puts continue, and downgrades one of them on the way. The commands of both versions
+// run at each step, and no key may be lost. An in-memory node of the release has default options.
+func TestRollingUpgradeKeepsServing(t *testing.T) {
+	t.Parallel()
+	old, today := release.Build(t).Program, cluster.Program(t)
 	for name, disk := range map[string]string{"in memory": "", "with disks": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u := startUpgrade(t, old, cluster.Setup{Disk: disk})
-			u.wipeOnDowngrade = disk != ""
 			for _, to := range []struct {
 				number  int
 				program string
-			}{{2, today}, {1, today}, {1, old}, {3, today}} {
+			}{{2, today}, {1, today}, {1, old}, {3, today}, {1, today}} {
 				u.replace(to.number, to.program, old, today)
 			}
 			u.end()
@@ -46,8 +44,9 @@ type upgrading struct {
 	*cluster.Putting[pacedNode]
 	c     *cluster.Cluster
 	steps int
-	// wipeOnDowngrade is set if the nodes have disks, whose format no release can read.
-	wipeOnDowngrade bool
+	// old is the program of the release.
+	old      string
+	hasDisks bool
 	// isFast selects the full rate of puts, while a node is killed and rejoins.
 	isFast atomic.Bool
 }
@@ -67,11 +66,15 @@ func (n pacedNode) Put(key, value any, opts ...cluster.Options) (cluster.Result,
 }
 
 func (u *upgrading) start(program string, number int) pacedNode {
-	return pacedNode{u.c.StartProgram(program, number), &u.isFast}
+	var flags []string
+	if !u.hasDisks && program != u.old {
+		flags = []string{"--in-memory"}
+	}
+	return pacedNode{u.c.StartProgram(program, number, flags...), &u.isFast}
 }
 
 func startUpgrade(t *testing.T, program string, o cluster.Setup) *upgrading {
-	u := &upgrading{c: cluster.New(t, o)}
+	u := &upgrading{c: cluster.New(t, o), old: program, hasDisks: o.Disk != ""}
 	var nodes []pacedNode
 	for number := 1; number <= 3; number++ {
 		nodes = append(nodes, u.start(program, number))
@@ -98,7 +101,7 @@ func (u *upgrading) replace(number int, program string, all ...string) {
 	u.isFast.Store(true)
 	u.Progress(10)
 	u.Putting.Replace(number, func() pacedNode {
-		if u.wipeOnDowngrade && program != all[len(all)-1] {
+		if u.hasDisks && program == u.old { // a downgrade resets the directory
 			require.NoError(u.T, os.RemoveAll(u.c.Disk(number)))
 		}
 		s := u.start(program, number)

@@ -5,7 +5,6 @@
 package damaged
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -78,9 +77,8 @@ type testCluster struct {
 	random *rand.Rand
 	size   int
 	nodes  map[int]*node
-	// programs has the nodes that run an earlier release, and flags any additional ones.
-	programs map[int]string
-	flags    map[int][]string
+	// flags has the additional flags of each node.
+	flags map[int][]string
 }
 
 // newCluster returns a cluster without nodes. By default they have short segments.
@@ -91,7 +89,7 @@ func newCluster(t *testing.T, seed uint64, s cluster.Setup) *testCluster {
 		s.Env = func(int) []string { return []string{hooks.ShortSegments(0)} }
 	}
 	return &testCluster{Cluster: cluster.New(t, s), t: t, random: rand.New(rand.NewPCG(seed, 0)), size: s.Size,
-		nodes: make(map[int]*node), programs: make(map[int]string), flags: make(map[int][]string)}
+		nodes: make(map[int]*node), flags: make(map[int][]string)}
 }
 
 // startWithKeys returns a cluster whose members all have the keys.
@@ -115,7 +113,7 @@ func (c *testCluster) start(number int) {
 	address, transport := fmt.Sprint("127.0.0.1:", ports.One(c.t)), &http.Transport{}
 	c.t.Cleanup(transport.CloseIdleConnections)
 	flags := append([]string{"--http", address, "--http-write-token", writeToken, "--limits", "cache=1"}, c.flags[number]...)
-	n := &node{c.StartProgram(cmp.Or(c.programs[number], program(c.t)), number, flags...),
+	n := &node{c.StartProgram(program(c.t), number, flags...),
 		preload.Node{Name: c.Name(number), Address: address, Token: writeToken, Client: &http.Client{Transport: transport}}}
 	c.nodes[number] = n
 	cluster.NewSite(c.t, "http://"+address).Says("/livez", http.StatusOK)
@@ -133,11 +131,6 @@ func (c *testCluster) kill(numbers ...int) {
 
 // running returns the numbers of the running nodes.
 func (c *testCluster) running() []int { return slices.Sorted(maps.Keys(c.nodes)) }
-
-// current returns those of the running nodes that are no earlier release.
-func (c *testCluster) current() []int {
-	return slices.DeleteFunc(c.running(), func(number int) bool { return c.programs[number] != "" })
-}
 
 func (c *testCluster) report(number int) (r status.Report) {
 	c.t.Helper()
@@ -162,10 +155,10 @@ func (c *testCluster) awaitMembers() (seats []status.Seat) {
 	return seats
 }
 
-// run runs a command on the current nodes.
+// run runs a command on the running nodes.
 func (c *testCluster) run(args ...string) (out, errs string, status int) {
 	c.t.Helper()
-	for _, number := range c.current() {
+	for _, number := range c.running() {
 		args = append(args, "--at", c.At(number))
 	}
 	return cluster.Command{Program: program(c.t), Cookie: c.Cookie()}.Run(c.t, args...)
@@ -175,7 +168,7 @@ func (c *testCluster) run(args ...string) (out, errs string, status int) {
 func (c *testCluster) scrub() {
 	c.t.Helper()
 	var names []string
-	for _, number := range c.current() {
+	for _, number := range c.running() {
 		names = append(names, c.Name(number))
 	}
 	c.t.Logf("the scrub has found %d places", damage.RequireHealing(c.t, c.run, names...))

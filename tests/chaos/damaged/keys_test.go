@@ -82,7 +82,7 @@ func hasReason(response, reason string) bool {
 	return strings.Contains(response, fmt.Sprintf(`"reason":%q`, reason))
 }
 
-func (c *testCluster) anyNode() int { return c.current()[c.random.IntN(len(c.current()))] }
+func (c *testCluster) anyNode() int { return c.running()[c.random.IntN(len(c.running()))] }
 
 // write gives a key a new value, with a request whose target has the key as its %s.
 func (c *testCluster) write(line, key string, bytes int) {
@@ -137,12 +137,12 @@ func (c *testCluster) writeKeys() {
 	}
 }
 
-// changeKeys is writeKeys, and returns once the current nodes store the result. Their files must
+// changeKeys is writeKeys, and returns once the running nodes store the result. Their files must
 // have no damaged head.
 func (c *testCluster) changeKeys() {
 	c.t.Helper()
 	c.writeKeys()
-	for _, number := range c.current() {
+	for _, number := range c.running() {
 		c.awaitStored(number)
 	}
 }

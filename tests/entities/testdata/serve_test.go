@@ -9,7 +9,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// TestServe is added to this package in a release, and serves its goDriver to a releasedDriver.
+// TestServe is added to this package in the last release, and serves its goDriver to a releasedDriver.
 func TestServe(t *testing.T) {
 	spawn.Serve(memberEnv, func(c memberConfig) (any, error) {
 		g := startMember(t, c, os.Stderr)
@@ -32,6 +32,13 @@ func (s *Served) Host(a Arguments, _ *Results) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.g.host(a.Kind, options{remember: a.Remember, shutdown: a.Shutdown})
+	return nil
+}
+
+func (s *Served) HostLedgers(a Arguments, _ *Results) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.g.host(a.Kind, options{actor: ledger, repeatable: true, alarms: a.Alarms, shutdown: a.Shutdown})
 	return nil
 }
 

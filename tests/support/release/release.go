@@ -1,5 +1,5 @@
-// Package release builds the released versions of PaxosKV from the history of the repository, and
-// runs tests with them.
+// Package release builds the last release of PaxosKV from the history of the repository, and
+// provides the data that releases have stored.
 package release
 
 import (
@@ -23,76 +23,36 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/repo"
 )
 
-// Version is the name of a release.
-type Version string
-
-// The releases. Neither 0.1 nor 0.2 has capabilities, swaps or the lock queue.
-const (
-	V01 Version = "0.1"
-	V02 Version = "0.2"
-	V03 Version = "0.3"
-	V04 Version = "0.4"
-	V05 Version = "0.5"
-	V06 Version = "0.6"
-)
-
-// All lists the releases in the order of their commits in .ci/released-earlier and .ci/released.
-var All = []Version{V01, V02, V03, V04, V05, V06}
-
-// Between returns the releases from first to last, both included.
-func Between(first, last Version) []Version {
-	return All[slices.Index(All, first) : slices.Index(All, last)+1]
-}
-
-// Since returns a release and all later ones.
-func Since(first Version) []Version { return All[slices.Index(All, first):] }
-
-// HasSwaps reports whether a release can store changed values.
-func (v Version) HasSwaps() bool { return v != V01 && v != V02 }
-
-// Commit returns the full hash of a release.
-func (v Version) Commit(t testing.TB) string {
+// Commit returns the full hash of the last release.
+func Commit(t testing.TB) string {
 	t.Helper()
-	commits := strings.Fields(Current().Read(t, ".ci/released-earlier") + "\n" + Current().Read(t, ".ci/released"))
-	require.Len(t, All, len(commits), "release.All needs a name for each commit in .ci/released-earlier and .ci/released")
-	return commits[slices.Index(All, v)]
+	return strings.TrimSpace(Current().Read(t, ".ci/released"))
 }
 
 // Release is the source of a release, which tests must not change, and its cmd/node.
-type Release struct {
-	Version         Version
-	Source, Program string
-}
+type Release struct{ Source, Program string }
 
 // Current returns the source of the working tree. Its program is cluster.Program.
 func Current() Release { return Release{Source: repo.Path(".")} }
 
-// Read returns a file of the source. The path is that in the working tree.
+// Read returns a file of the source.
 func (r Release) Read(t testing.TB, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(r.Source, r.inOwnLayout(path)))
+	text, err := os.ReadFile(filepath.Join(r.Source, path))
 	require.NoError(t, err)
 	return string(text)
 }
 
-// Build returns a release, and builds it unless the cache has it. It skips the test if this run of
-// CI omits the release.
-func Build(t *testing.T, v Version) Release {
-	t.Helper()
-	skipIfOmitted(t, v)
-	return BuildInEveryRun(t, v)
-}
-
-// BuildInEveryRun is Build for a test that no run of CI may omit.
-func BuildInEveryRun(t *testing.T, v Version) Release {
+// Build returns the last release, and builds it unless the cache has it.
+func Build(t *testing.T) Release {
 	t.Helper()
 	parts.Need(t, parts.History)
 	parts.Long(t)
-	commit := v.Commit(t)
+	commit := Commit(t)
 	key := cache.Key("release", commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	dir, err := cache.Dir(key, func(dir string) error { return build(dir, commit) })
 	require.NoError(t, err)
-	return Release{v, filepath.Join(dir, "source"), filepath.Join(dir, "node-released")}
+	return Release{filepath.Join(dir, "source"), filepath.Join(dir, "node-released")}
 }
 
 // withoutInlining saves a third of the compile time. .ci/api has the same flag, and reuses the
@@ -125,18 +85,7 @@ func (r Release) BuildTests(t *testing.T, pkg string, files ...string) string {
 	return r.compile(t, []string{"test", "-C", filepath.Join(r.Source, pkg), "-c", "-vet=off"}, added)
 }
 
-// BuildProgram is BuildTests for a main package. The files may belong to any package, and their
-// paths start at the root.
-func (r Release) BuildProgram(t *testing.T, pkg string, files ...string) string {
-	t.Helper()
-	var added []overlay.Edit
-	for _, file := range files {
-		added = append(added, overlay.Edit{File: file, New: Current().Read(t, file)})
-	}
-	return r.BuildEdited(t, pkg, added)
-}
-
-// BuildEdited is BuildProgram with any edits.
+// BuildEdited returns a main package of the release, built with some edits.
 func (r Release) BuildEdited(t *testing.T, pkg string, edits []overlay.Edit) string {
 	t.Helper()
 	return r.compile(t, []string{"build", "-C", filepath.Join(r.Source, pkg), "-buildvcs=false"}, edits)
@@ -146,7 +95,6 @@ func (r Release) BuildEdited(t *testing.T, pkg string, edits []overlay.Edit) str
 // files.
 func (r Release) compile(t *testing.T, args []string, added []overlay.Edit) string {
 	t.Helper()
-	added = r.editsInOwnLayout(added)
 	dir, err := cache.Dir(cache.Key("released-program", fmt.Sprint(args), fmt.Sprint(added)), func(dir string) error {
 		list, err := overlay.Write(dir, r.Source, added)
 		if err != nil {

@@ -35,9 +35,6 @@ const maxStepBack = 30 * time.Second
 type Clocks struct {
 	// Lead is how far that time may have been ahead, and Lag how far behind.
 	Lead, Lag alarms.Lead
-	// HasOldHosts, if it is set, reports whether a Go host of release 0.6 was running at a time.
-	// Such a host runs a timer at once if it cannot read the clocks of a quorum.
-	HasOldHosts func(at time.Time) bool
 }
 
 // booking is an entry with its place in the state of an account.
@@ -202,7 +199,6 @@ func (o *outcome) checkOrder(t transfer, clocks Clocks) string {
 	switch {
 	case t.Cancels && fired.index > settled.index:
 		return CanceledTimer
-	case clocks.HasOldHosts != nil && clocks.HasOldHosts(firedAt):
 	case firedAt.Add(clocks.Lead(o.calls[0].Begin, firedAt)).UnixMilli() < t.TimerAt:
 		return EarlyTimer
 	}

@@ -137,16 +137,6 @@ func TestLeadOfQuorumExcusesEarlyTimer(t *testing.T) {
 	assert.Equal(t, []string{EarlyTimer}, namesOf(findings))
 }
 
-func TestOldHostExcusesEarlyTimerOnlyWhileItRuns(t *testing.T) {
-	s := scenario{calls: "acknowledged 1", transfer: transfer{TimerAt: 9000}, entries: complete + ", timer 5"}
-	for upgradedAt, want := range map[int64][]string{6: nil, 5: {EarlyTimer}} {
-		clocks := rightClocks
-		clocks.HasOldHosts = func(at time.Time) bool { return at.Unix() < upgradedAt }
-		findings, _ := s.check(clocks)
-		assert.Equal(t, want, namesOf(findings), "upgraded at %d", upgradedAt)
-	}
-}
-
 func TestJournalYieldsCallsWithTheirHosts(t *testing.T) {
 	events, err := parseJournal("1 called 1 Go a\t\n2 handling 7 Erlang e\t\n3 acknowledged 1 Go a\t2\n" +
 		"4 called 2 Erlang e\t\n5 handling 7 Go b\t\n6 acknowl")
