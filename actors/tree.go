@@ -193,7 +193,11 @@ func (a *application) ProcessLoop(p gen.ProcessState, started chan<- bool) strin
 			cleanstop.Prepare(store)
 		}
 	}
-	return a.Application.ProcessLoop(ergoext.BeforeExit(p, prepare), started)
+	reason := a.Application.ProcessLoop(ergoext.BeforeExit(p, prepare), started)
+	if err == nil && isOrderly(reason) {
+		return stopReason(store, reason)
+	}
+	return reason
 }
 
 // Start does nothing: the children are already running.

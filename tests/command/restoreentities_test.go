@@ -98,5 +98,5 @@ func TestBackupAndRestoreOmitIndexOfEntities(t *testing.T) {
 
 	run(0, "put", hintKey, "0", "--mutable")
 	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV"), `{"keys":2}`)
-	require.Contains(t, run(0, "backup", "--bucket", "PaxosKV", "--prefix", "{paxos_kv_entity_due}"), "index of entities")
+	require.Contains(t, run(9, "backup", "--bucket", "PaxosKV", "--prefix", "{paxos_kv_entity_due}"), "index of entities")
 }

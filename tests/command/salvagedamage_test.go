@@ -159,14 +159,14 @@ func testDamagedDirectories(t *testing.T, m stoppedMembers) {
 		require.Contains(t, notices, "no acknowledged write is missing")
 	})
 	t.Run("one record each", func(t *testing.T) {
-		lines, notices := salvageDirs(t, 0, damagedAll(t, func(number int) func(string, []byte) { return atEachCopy(10*number, zeroHead) })...)
+		lines, notices := salvageDirs(t, 9, damagedAll(t, func(number int) func(string, []byte) { return atEachCopy(10*number, zeroHead) })...)
 		m.requireAllKeys(t, lines)
 		require.Equal(t, 3, strings.Count(notices, "records may be missing or outdated"))
 		require.Contains(t, notices, "keys to check: 0")
 		require.Contains(t, notices, "acknowledged writes may be missing")
 	})
 	t.Run("all copies of a value", func(t *testing.T) {
-		lines, notices := salvageDirs(t, 1, damagedAll(t, func(int) func(string, []byte) { return atEachCopy(7, zeroMiddle) })...)
+		lines, notices := salvageDirs(t, 9, damagedAll(t, func(int) func(string, []byte) { return atEachCopy(7, zeroMiddle) })...)
 		require.Contains(t, notices, "could not recover the key key007 ")
 		require.Contains(t, notices, "keys that could not be recovered: 1;")
 		other := cluster.New(t, cluster.Setup{Size: 1})
@@ -188,8 +188,14 @@ func testDamagedDirectories(t *testing.T, m stoppedMembers) {
 	t.Run("random places", func(t *testing.T) {
 		for seed := range uint64(4) {
 			chance := rand.New(rand.NewPCG(seed, 0))
-			lines, _ := salvageDirs(t, 0, m.c.Disk(3), m.damaged(t, 1, damageRandomly(chance)), m.damaged(t, 2, damageRandomly(chance)))
-			m.requireAllKeys(t, lines)
+			file, notices, status := cluster.Command{}.Run(t, "backup", "--from-dir", m.c.Disk(3),
+				"--from-dir", m.damaged(t, 1, damageRandomly(chance)), "--from-dir", m.damaged(t, 2, damageRandomly(chance)))
+			want := 9
+			if strings.Contains(notices, "no acknowledged write is missing") {
+				want = 0
+			}
+			require.Equal(t, want, status, notices)
+			m.requireAllKeys(t, strings.Split(file, "\n"))
 		}
 	})
 }

@@ -75,7 +75,7 @@ func TestGoAndElixirCallEachOther(t *testing.T) {
 // default size, because with a size of 1 it could form a cluster of its own before it connects.
 func startSpare(t *testing.T, name string, members []*cluster.Node, network beam.Network, silence time.Duration) *goDriver {
 	log := slog.New(slog.DiscardHandler)
-	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{Logger: log})}}
+	o := node.Options{Applications: []gen.ApplicationBehavior{app.New(app.Options{InMemory: true, Logger: log})}}
 	o.System.DisableAnonMetrics = true
 	wire, n, err := dist.Start(t.Context(), name+"@127.0.0.1", o,
 		dist.Options{Cookie: network.Cookie, EPMD: dist.EPMD{Port: network.EPMDPort, NoServe: true}, Silence: silence, Log: log})
