@@ -65,8 +65,8 @@ func TestUnfinishedFullMergesOfReleaseComplete(t *testing.T) {
 			c := cluster.New(t, cluster.Setup{Disk: release.Directories(t, fixture)})
 			nodes := startMembers(c, size)
 			cluster.OnFirst(t, c, 0, "", "get", "key000")
-			said, _, status := cluster.Doctor(t, nil, c, c.Cookie(), "--wait", c.At(1))
-			require.Zero(t, status, said)
+			out, errs, status := cluster.Command{Cookie: c.Cookie()}.Run(t, "doctor", "--wait", c.At(1))
+			require.Zero(t, status, out+errs)
 
 			nodes[0].Kill() // each quorum now needs the last member
 			backup, errs, status := cluster.Command{Cookie: c.Cookie()}.Run(t, "backup", "--at", c.At(size), "--timeout", "30s")
