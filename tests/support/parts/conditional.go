@@ -20,7 +20,6 @@ type Conditional string
 
 // The conditional parts that consist of single tests. The others are mutants, packages or steps.
 const (
-	OldReleases  Conditional = "old-releases"
 	ClientBuilds Conditional = "client-builds"
 	ElixirStore  Conditional = "elixir-store"
 	MiddleOTP    Conditional = "middle-otp"
