@@ -95,18 +95,18 @@ func EmptiableBuckets(names ...string) StartOption {
 // them. A node that joins an existing cluster adopts that cluster's size.
 func Size(n int) StartOption { return startOption(func(o *startOptions) { o.node.Store.Size = n }) }
 
-// IgnoreRefusals lets the node bootstrap a new, empty cluster even though a configured peer is
-// running and the handshake with it is rejected, in either direction, because of the cookie, a
-// certificate or Allow. By default this blocks the bootstrap, because the peer may have the
-// cluster's data. A quorum of the bootstrapping nodes must set the option.
+// IgnoreRefusals lets the node bootstrap a new, empty cluster although its configured or discovered
+// peers may have one. By default the bootstrap is blocked while a quorum of them does not reply, or
+// the handshake with one is rejected, in either direction, because of the cookie, a certificate or
+// Allow. A quorum of the bootstrapping nodes must set the option.
 func IgnoreRefusals() StartOption {
 	return startOption(func(o *startOptions) { o.node.Store.IgnoreRefusals = true })
 }
 
 // NoBootstrap lets the node only join an existing cluster: it neither proposes nor votes for a new,
-// empty one. Set it on nodes that you add to a cluster, because a quorum of new nodes that cannot
-// reach the members yet would otherwise bootstrap a second cluster. Start then waits until the node
-// has reached a member. The option takes precedence over IgnoreRefusals.
+// empty one. Set it on nodes that you add to a cluster, if they join or discover fewer than a
+// quorum of its members. Start then waits until the node has reached a member.
+// The option takes precedence over IgnoreRefusals.
 //
 // A node whose data directory belongs to a cluster restarts as usual. If all members lose their
 // state, the nodes with this option do not help to bootstrap an empty cluster.

@@ -76,9 +76,9 @@ type Options struct {
 	// enough, because the store finds and redials the members by itself. It may be empty if the
 	// program connects to such a node.
 	Join string
-	// IgnoreRefusals permits a bootstrap although a peer's handshake is rejected (see
-	// paxoskv.IgnoreRefusals). Only package dist reports rejections, and not for a node that is
-	// only in Join: to let its rejection block the bootstrap, list it in dist.Options.Connect.
+	// IgnoreRefusals permits a bootstrap although peers that reject the handshake or do not reply
+	// may have a cluster (see paxoskv.IgnoreRefusals). The peers are those of Join, Discover and
+	// dist.Options.Connect.
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster (see paxoskv.NoBootstrap).
 	NoBootstrap bool

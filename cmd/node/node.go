@@ -44,7 +44,7 @@ func startNode(ctx context.Context, cfg config.Config, log *slog.Logger) (*node,
 		Plaintext: cfg.Plaintext, Application: actors.Standalone(cfg.Buckets, cfg.Emptiable),
 		Store: driver.Options{Size: cfg.Size, Limits: cfg.Limits, Logger: log, IgnoreRefusals: cfg.IgnoreRefusals,
 			NoBootstrap: cfg.NoBootstrap, Standby: cfg.Standby, NoSeat: cfg.NoSeat, HandoverTimeout: cfg.HandoverTimeout,
-			ScrubInterval: cfg.ScrubInterval},
+			ScrubInterval: cfg.ScrubInterval, Guesses: cfg.Guesses},
 		HTTP: cfg.Web.Addr, Token: cfg.Web.Token, WriteToken: cfg.Web.WriteToken, AccessFile: cfg.Web.AccessFile,
 		PageToken: cfg.Web.PageToken, Certificate: web.KeyPair{Cert: cfg.Web.Cert, Key: cfg.Web.Key}, Profiles: profileHandler(cfg.Web)})
 	if errors.Is(err, dist.ErrNameTaken) {

@@ -32,6 +32,7 @@ type Config struct {
 	Listen    string              // The host to listen on; empty for the addresses of the host in the node's name.
 	NoEPMD    bool                // Use no EPMD: all nodes listen on the same port, unless Ports overrides it.
 	Join      []string            // Names of nodes to connect to.
+	Guesses   []string            // The names in Join that need not exist.
 	Discover  discover.Discoverer // Finds more nodes to connect to; may be nil.
 	Allow     []string            // Node names that may connect, with an optional * before the @; empty for all.
 	AllowFile string              // A file with more such names, which is reloaded; empty for none.
@@ -47,8 +48,8 @@ type Config struct {
 	NoShell   bool
 	Web       Web
 
-	// IgnoreRefusals bootstraps a new cluster even if the handshake with a running peer is
-	// rejected.
+	// IgnoreRefusals bootstraps a new cluster even if peers that are rejected or unaccounted for may
+	// have one.
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster.
 	NoBootstrap bool

@@ -67,10 +67,10 @@ func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("connect", "", c.setJoin)
 	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operating/discovery.md",
 		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
-	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one; use it for nodes that you add")
+	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one")
 	f.BoolVar(&c.Standby, "standby", false, "copy the data already as a spare, and be ready only with it; use it for deploys with new names")
 	f.BoolVar(&c.NoSeat, "no-seat", false, "never become a member, and only serve requests through the members")
-	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if a running peer rejects this node and may have the keys")
+	f.BoolVar(&c.IgnoreRefusals, "ignore-refusals", false, "bootstrap an empty cluster even if peers that reject this node or do not reply may have the keys")
 	f.Func("allow", "accept only these `NODE,...`; node*@HOST matches every name that begins with node (default all)", c.setAllow)
 	f.Func("allow-file", "like --allow, but read the nodes from `FILE`, and reload it when it changes; see docs/operating/security.md",
 		path(&c.AllowFile))

@@ -20,11 +20,15 @@ func (c Config) NameOf(n int) string { return fmt.Sprintf("node%d@%s", n, c.Host
 // Numbered returns the configuration of node n. The node dials nodes 0 to 2n, so that in every pair
 // the higher-numbered node dials the lower. A launcher's node dials only the lower-numbered nodes
 // that have a port: the launcher lists the nodes that it has already started in Join, and later
-// nodes dial for themselves.
+// nodes dial for themselves. Numbers start at 1, so only nodes 1 to n-1 are expected to exist.
 func (c Config) Numbered(n int) Config {
 	c.Name, c.Join = c.NameOf(n), slices.Clone(c.Join)
 	for i := range 2*n + 1 {
-		if peer := c.NameOf(i); !c.Routed || i < n && c.Ports[peer] != 0 {
+		peer := c.NameOf(i)
+		if !c.Routed && (i == 0 || i > n) && !slices.Contains(c.Join, peer) {
+			c.Guesses = append(c.Guesses, peer)
+		}
+		if !c.Routed || i < n && c.Ports[peer] != 0 {
 			c.Join = append(c.Join, peer)
 		}
 	}

@@ -55,6 +55,7 @@ type Driver struct {
 	disk        *committer                  // nil on an in-memory node
 	knownPeers  map[string]peers.Connection // the connections last reported to the state machine
 	unconnected membership.Unconnected      // the unconnected peers last reported to it
+	knownSeeds  []string                    // the seeds last reported to it
 	stopped     atomic.Pointer[stopReason]
 	// ctx is canceled when the driver has stopped, with the reason as its cause.
 	ctx    context.Context
@@ -82,7 +83,7 @@ type Driver struct {
 	nodes         int
 	missing       []string // the missing members at the last Tick
 	loggedMissing []string // the missing members that were last logged
-	// loggedBlockers are the peers that have been logged as blocking bootstrap.
+	// loggedBlockers are the subjects of the waits that have been logged.
 	loggedBlockers []string
 
 	refreshing sync.Mutex // serializes refresh
@@ -145,7 +146,7 @@ type Options struct {
 	// zero or less means DefaultScrubInterval.
 	ScrubInterval time.Duration
 	// IgnoreRefusals allows the bootstrap of an empty cluster although the handshake with a
-	// running, configured peer is rejected.
+	// running, configured peer is rejected, or a quorum of the seeds is unaccounted for.
 	IgnoreRefusals bool
 	// NoBootstrap restricts the node to joining a cluster: see membership.Member.DisableBootstrap.
 	NoBootstrap bool
@@ -155,9 +156,11 @@ type Options struct {
 	// Join lists nodes to which the driver stays connected, in addition to the members.
 	Join []string
 	// Seeds returns the nodes that the program was told to join or has discovered, other than those
-	// of Join. It must not block. If it is nil, they are the nodes to which the program has asked
-	// the transport to stay connected.
+	// of Join. It must not block, and may be nil. The nodes to which the program has asked the
+	// transport to stay connected are seeds too.
 	Seeds func() []string
+	// Guesses lists nodes that are dialed only in case they exist. They are no seeds.
+	Guesses []string
 	// HandoverTimeout is how long Leave waits at most; 0 means DefaultHandoverTimeout. If it is
 	// negative, Leave does nothing.
 	HandoverTimeout time.Duration

@@ -50,6 +50,7 @@ type Node struct {
 func (n *Node) start() (err error) {
 	c := n.config
 	o := driver.Options{Size: c.Size, Timing: c.Timing, Limits: c.Limits, Logger: n.log}
+	o.Guesses = c.Connect // every node that the test might start
 	if c.Disk != "" {
 		o.Storage, err = driver.OpenStorage(c.Disk, c.Name)
 		if err != nil {
