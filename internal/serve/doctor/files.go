@@ -8,8 +8,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/status"
 )
 
-// checkFiles reports the files that a node has reloaded and rejected. The node keeps running with
-// their earlier content, which a restart loses.
+// checkFiles reports the files that a node has reloaded and rejected, as a whole or in part. The
+// node keeps running, but would not start with them.
 func checkFiles(d *diagnosis) {
 	for _, n := range d.reporting {
 		for _, f := range n.Report.Files {
@@ -31,8 +31,8 @@ func fileName(f status.File) string {
 
 // consequence returns the effect of a rejected file on the running node.
 func consequence(f status.File) string {
-	if f.Kind == status.AccessFile {
-		return "and still accepts the previous tokens, including any that the edit revokes"
+	if f.Kind == status.AccessFile || f.Kind == status.AllowFile {
+		return "and grants access only by its valid lines"
 	}
 	return "and still uses the previous content"
 }
