@@ -73,6 +73,9 @@ func (w *Wire) Forget(name string) { w.disconnect(name, false) }
 func (w *Wire) disconnect(name string, blockDial bool) {
 	w.table.change(name, func(s *peerState) {
 		s.wanted, s.allowed, s.dialBlocked = false, false, blockDial
+		if !blockDial {
+			s.alias = ""
+		}
 		if s.dialer != nil {
 			s.dialer()
 			s.dialerStopping = true

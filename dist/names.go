@@ -204,12 +204,12 @@ func (w *Wire) connectRealName(ctx context.Context, asked, name, address string)
 	return nil, fmt.Errorf("%w: %s", ErrNoLink, name)
 }
 
-// Called returns the real name of a connected node that was requested by an alias of its host. It
-// returns any other name unchanged.
+// Called returns the real name of this node or of a connected one, if it was requested by an alias
+// of its host. It returns any other name unchanged.
 func (w *Wire) Called(name string) string {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	if s := w.table.entries[name]; s != nil && s.connection == nil && w.table.aliased(s) != nil {
+	if s := w.table.entries[name]; s != nil && s.connection == nil && (s.alias == w.name || w.table.aliased(s) != nil) {
 		return s.alias
 	}
 	return name

@@ -33,6 +33,13 @@ func (w *Wire) IsErgo(name string) bool {
 	return c != nil && c.isErgoPeer
 }
 
+// IsErlang reports whether a connected node is neither on this package nor on ergo's own network
+// stack.
+func (w *Wire) IsErlang(name string) bool {
+	c := w.table.connection(name)
+	return c != nil && !c.isGoPeer && !c.isErgoPeer
+}
+
 // markedChallengeError explains why the marked challenge of an ergo peer is not answered. One in
 // 256 such peers has one by chance, and redialing yields the same. The response would let an
 // impostor authenticate to a Go node.

@@ -41,7 +41,7 @@ type peerState struct {
 // empty reports whether the entry can be deleted.
 func (s *peerState) empty() bool {
 	return s.connection == nil && s.dialing == nil && s.inbound == 0 && !s.wanted && !s.allowed && !s.dialBlocked && s.dialer == nil &&
-		s.address == ""
+		s.address == "" && s.alias == ""
 }
 
 // isUp reports whether ergo has registered the connection, and it is open.

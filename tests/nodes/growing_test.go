@@ -69,6 +69,9 @@ func TestYoungerClusterIsNotReady(t *testing.T) {
 	found, _, _ := cluster.Doctor(t, nil, c, c.Cookie(), cluster.Addresses(c, 1, 2, 3)...)
 	require.Regexp(t, "not ready.*older cluster on "+cluster.Name(1), strings.Join(found, "\n"))
 
+	backup, status := cluster.Ask(t, c, c.Cookie(), []int{2}, "backup")
+	require.Zero(t, status, backup)
+
 	require.Zero(t, first.Exit())
 	second.Says("/metrics", http.StatusOK, "paxoskv_peers_connected 1")
 	second.Says("/readyz", http.StatusServiceUnavailable, "failed: cluster")

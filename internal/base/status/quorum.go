@@ -6,16 +6,44 @@ import (
 	"strings"
 )
 
-// Unite is the advice for a node whose bootstrap is blocked; see Report.Withheld.
+// Unite is the advice for a node whose bootstrap is blocked by a rejected handshake.
 const Unite = "To keep the keys, match the nodes' cookies, certificates and --allow lists. " +
 	"Do not restart a node that may have the keys. To bootstrap an empty cluster instead, start with --ignore-refusals (paxoskv.IgnoreRefusals)"
+
+// AdviceForUnaccounted is the advice for a node whose bootstrap is blocked by peers that have not
+// replied.
+const AdviceForUnaccounted = "Start those nodes, or repair the network to them. If they do not exist, remove them from --join or " +
+	"--discover (paxoskv.Join, paxoskv.Discover). To bootstrap an empty cluster without them, start once with --ignore-refusals " +
+	"(paxoskv.IgnoreRefusals)"
+
+// AdviceForMixedFounders is the advice if a bootstrap would need both persistent and in-memory
+// nodes.
+const AdviceForMixedFounders = "A cluster is persistent or in-memory as a whole. Start more nodes with --data-dir (paxoskv.DataDir), " +
+	"or restart the in-memory nodes with it"
+
+// AdviceForDisk is the advice for an in-memory node that should have a seat in a persistent
+// cluster.
+const AdviceForDisk = "Restart it with --data-dir (paxoskv.DataDir), and with its former directory if it had one"
+
+// CauseWithoutState and AdviceWithoutState explain Report.WithoutState.
+const (
+	CauseWithoutState  = "an empty or missing data directory, or an unfinished merge"
+	AdviceWithoutState = "Check the volumes and the --data-dir of these members, and restart them with their directories. " +
+		"If those are lost, stop all nodes, including spares and application nodes, save the remaining keys with " +
+		"paxoskv backup --from-dir, start all nodes with empty directories, and run paxoskv restore; " +
+		"see \"Lost majority\" in docs/operating/no-quorum.md"
+)
+
+// AdviceForWithheld returns the remedy for Withheld. Release 0.7 reports none, and blocks a
+// bootstrap only for a rejected handshake.
+func (r *Report) AdviceForWithheld() string { return cmp.Or(r.WithheldAdvice, Unite) }
 
 // AdviceForJoiner is the advice for a node that may only join a cluster, and has reached none.
 const AdviceForJoiner = "Start the members of the existing cluster, or repair the network to them, and check --join. " +
 	"To bootstrap a new, empty cluster instead, start without --no-bootstrap and --no-seat (paxoskv.NoBootstrap, paxoskv.NoSeat)"
 
-// AdviceAfterTotalLoss is the advice for a node that may only join, if all members have lost their
-// state.
+// AdviceAfterTotalLoss is the advice for a node that may only join, if all members of an in-memory
+// cluster have lost their state.
 const AdviceAfterTotalLoss = "To bootstrap an empty cluster, restart without --no-bootstrap and --no-seat (paxoskv.NoBootstrap, paxoskv.NoSeat), " +
 	"and then restore a backup"
 
@@ -26,7 +54,11 @@ func (r *Report) WithoutQuorum() string {
 		return "the data directory of this node is damaged, and " + AdviceForLostState
 	}
 	if r.Withheld != "" {
-		return r.Withheld + ". " + Unite
+		return r.Withheld + ". " + r.AdviceForWithheld()
+	}
+	if len(r.WithoutState) > 0 {
+		return fmt.Sprintf("too many members of this persistent cluster run without their state, because of %s: %s. %s",
+			CauseWithoutState, strings.Join(r.WithoutState, ", "), AdviceWithoutState)
 	}
 	if r.DeclinesBootstrap && r.Cluster != "" {
 		return "all members have lost their state, and this node may only join a cluster. " + AdviceAfterTotalLoss

@@ -97,14 +97,21 @@ type Report struct {
 	Missing []string `etf:"missing" json:"missing"`
 	Foreign []string `etf:"foreign" json:"foreign"`
 	// Withheld is why bootstrap is blocked although enough uninitialized nodes are connected: a
-	// configured peer is running, but the handshake with it is rejected. It is "" if bootstrap is
-	// not blocked.
-	Withheld string `etf:"withheld" json:"withheld"`
+	// cluster may exist among the peers, or the nodes differ in their storage. It is "" if
+	// bootstrap is not blocked. WithheldAdvice is the remedy; see AdviceForWithheld.
+	Withheld       string `etf:"withheld" json:"withheld"`
+	WithheldAdvice string `etf:"withheld_advice" json:"withheld_advice,omitempty"`
+	// WithoutState lists the members of a persistent cluster that run without their state, if only
+	// their data directories or an operator can restore the quorum.
+	WithoutState []string `etf:"without_state" json:"without_state,omitempty"`
+	// NeedsDisk reports that the node is in-memory, and knows of a persistent member. It then takes
+	// only the seat of an in-memory member.
+	NeedsDisk bool `etf:"needs_disk" json:"needs_disk,omitempty"`
 	// DeclinesBootstrap reports that the node is without a cluster because it may only join one: it
 	// has reached none, or all members of its cluster have lost their state.
 	DeclinesBootstrap bool `etf:"declines_bootstrap" json:"declines_bootstrap,omitempty"`
-	// OlderSeeds lists the nodes that this node joins or has discovered, and that belong to an
-	// older cluster.
+	// OlderSeeds lists nodes of an older cluster that this node's cluster has met. The node refuses
+	// writes while there are any.
 	OlderSeeds []string `etf:"older_seeds" json:"older_seeds,omitempty"`
 	// Loss describes the data lost when the cluster was re-bootstrapped from the survivors of
 	// another; "" if none was lost or the notice has expired.

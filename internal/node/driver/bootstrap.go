@@ -3,10 +3,7 @@ package driver
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -14,43 +11,60 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos/membership"
 )
 
-// syncUnconnected reports to the state machine which peers are untried or rejected, if that has
-// changed. Both block bootstrap.
+// syncUnconnected reports to the state machine the seeds, and which peers are untried or rejected,
+// if that has changed. All of them can block bootstrap.
 func (d *Driver) syncUnconnected(n *machine.Node, out *paxos.Output) {
-	a := membership.Unconnected{}
-	if !n.View().Quorum() { // otherwise bootstrap is over
-		a = d.findUnconnected()
-		a.Untried = a.Untried || d.awaitsStores(n.View()) || awaitsCapabilities(n.View())
+	v, arePeersKnown := n.View(), d.arePeersKnown() // read first, so that contacts then has them all
+	contacts := d.contacts()
+	seeds, a := d.seedsAmong(contacts), membership.Unconnected{}
+	if d.opts.IgnoreRefusals && v.Config().Epoch == 0 {
+		seeds = nil
 	}
+	if !v.Quorum() { // otherwise bootstrap is over
+		a = d.findUnconnected(contacts, arePeersKnown)
+		a.Untried = a.Untried || d.awaitsStores(v) || awaitsCapabilities(v)
+	}
+	// Each call is a step that may start a bootstrap, so none may see only the more permissive half
+	// of a change.
+	if !slices.Equal(seeds, d.knownSeeds) {
+		d.setUnconnected(n, membership.Unconnected{Refused: a.Refused, Untried: !v.Quorum()}, out)
+		n.SetSeeds(now(), seeds, out)
+		d.knownSeeds = seeds
+	}
+	d.setUnconnected(n, a, out)
+}
+
+func (d *Driver) setUnconnected(n *machine.Node, a membership.Unconnected, out *paxos.Output) {
 	if a.Untried != d.unconnected.Untried || !slices.Equal(a.Refused, d.unconnected.Refused) {
 		n.SetUnconnected(now(), a, out)
 		d.unconnected = a
 	}
 }
 
-// findUnconnected returns the untried and rejected peers according to the transport. It is called
-// with mu held.
-func (d *Driver) findUnconnected() (a membership.Unconnected) {
+func (d *Driver) arePeersKnown() bool {
+	select {
+	case <-d.opts.PeersKnown:
+		return true
+	default:
+		return d.opts.PeersKnown == nil
+	}
+}
+
+// findUnconnected returns the untried and rejected peers. It is called with mu held.
+func (d *Driver) findUnconnected(contacts map[string]Contact, arePeersKnown bool) (a membership.Unconnected) {
 	if d.opts.IgnoreRefusals {
 		return a
 	}
-	select {
-	case <-d.opts.PeersKnown:
-	default:
-		a.Untried = d.opts.PeersKnown != nil
-	}
-	transport := d.peers.Transport()
-	trouble := transport.Trouble()
-	for name, how := range transport.Contacts() {
-		var erlang interface{ Storeless() }
+	a.Untried = !arePeersKnown
+	for name, c := range contacts {
 		switch {
-		case how == status.Trying:
+		case c.State == status.Trying:
 			a.Untried = true
-		case how == status.Refused && !errors.As(trouble[name], &erlang):
+		case c.State == status.Refused && !c.isErlang():
 			a.Refused = append(a.Refused, name)
 		}
 	}
-	for name := range transport.Knocks() {
+	for name := range d.peers.Transport().Knocks() {
 		if !slices.Contains(a.Refused, name) {
 			a.Refused = append(a.Refused, name)
 		}
@@ -85,64 +99,4 @@ func WithExpectedStores(ctx context.Context, count int) context.Context {
 func (d *Driver) awaitsStores(v machine.View) bool {
 	expected, ok := d.clusterService().Context().Value(expectedStoresKey{}).(int)
 	return ok && v.Config().Epoch == 0 && len(v.Nodes()) < expected && d.inStartupGrace()
-}
-
-// bootstrapBlocked starts the log line and the report about a blocked bootstrap.
-const bootstrapBlocked = "bootstrap blocked: a running peer may have the cluster's data"
-
-// A blocker is a peer that blocks bootstrap because a handshake with it is rejected.
-type blocker struct{ peer, cause string }
-
-// blockers returns the peers because of which the nodes do not bootstrap a cluster although there
-// are enough of them.
-func (d *Driver) blockers(v machine.View) (all []blocker) {
-	if !v.BootstrapBlocked() {
-		return nil
-	}
-	transport := d.peers.Transport()
-	outgoing, incoming := transport.Trouble(), transport.Knocks()
-	for _, r := range v.Refusals() { // this node's own come first
-		if slices.ContainsFunc(all, func(b blocker) bool { return b.peer == r.Node }) {
-			continue
-		}
-		cause := fmt.Sprintf("handshake with %s rejected", r.By)
-		if err := cmp.Or(outgoing[r.Node], incoming[r.Node]); err != nil && r.By == d.name {
-			cause = err.Error()
-		}
-		all = append(all, blocker{r.Node, cause})
-	}
-	return all
-}
-
-// explainBlockers returns the text of status.Report.Withheld, which is empty if there are no
-// blockers.
-func explainBlockers(blockers []blocker) string {
-	if len(blockers) == 0 {
-		return ""
-	}
-	causes := make([]string, len(blockers))
-	for i, b := range blockers {
-		causes[i] = fmt.Sprintf("%s (%s)", b.peer, b.cause)
-	}
-	return bootstrapBlocked + ": " + strings.Join(causes, "; ")
-}
-
-// logBlockedBootstrap logs each peer that blocks bootstrap, once for as long as bootstrap stays
-// blocked.
-func (d *Driver) logBlockedBootstrap() {
-	var blockers, unlogged []blocker
-	d.View(func(v machine.View) { blockers = d.blockers(v) })
-	d.state.Lock()
-	if len(blockers) == 0 {
-		d.loggedBlockers = nil
-	}
-	for _, b := range blockers {
-		if !slices.Contains(d.loggedBlockers, b.peer) {
-			d.loggedBlockers, unlogged = append(d.loggedBlockers, b.peer), append(unlogged, b)
-		}
-	}
-	d.state.Unlock()
-	for _, b := range unlogged {
-		d.Logger().Error(bootstrapBlocked, "peer", b.peer, "cause", b.cause, "hint", status.Unite)
-	}
 }

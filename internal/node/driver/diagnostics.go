@@ -19,8 +19,10 @@ type Diagnostics struct {
 	Size   int
 	Timing paxos.Timing
 	// BootstrapBlocked explains why the nodes do not bootstrap a cluster although there are enough;
-	// it is usually empty.
-	BootstrapBlocked string
+	// it is usually empty. BootstrapAdvice is the remedy.
+	BootstrapBlocked, BootstrapAdvice string
+	// Contacts are the nodes that this node should be connected to.
+	Contacts map[string]Contact
 	// OlderSeeds lists nodes of an older cluster that this node's cluster has met.
 	OlderSeeds []string
 	// Persistent reports whether the node has a data directory.
@@ -42,7 +44,9 @@ func (d *Driver) Diagnostics() Diagnostics {
 	diag := Diagnostics{Uptime: d.uptime(), UnderWay: int64(d.inFlight.Used())}
 	diag.Clocks, _ = d.Clocks.Offsets()
 	d.View(func(v machine.View) {
-		diag.Size, diag.Timing, diag.BootstrapBlocked = d.opts.Size, d.opts.Timing, explainBlockers(d.blockers(v))
+		diag.Size, diag.Timing, diag.Contacts = d.opts.Size, d.opts.Timing, d.contacts()
+		blocked := d.bootstrapBlockage(v)
+		diag.BootstrapBlocked, diag.BootstrapAdvice = blocked.String(), blocked.advice
 		diag.OlderSeeds = v.InOlderCluster()
 		diag.Persistent = d.disk != nil
 		if diag.Persistent {

@@ -15,6 +15,10 @@ import (
 // DialTimeout limits one connection attempt of Dial.
 const DialTimeout = 700 * time.Millisecond
 
+// attemptTimeout limits how long the outcome of such an attempt is awaited in the background. It
+// exceeds the transports' timeouts for a TCP connection.
+const attemptTimeout = 5 * time.Second
+
 // Reach returns the creation of another node, or 0 if it is not connected. It first waits for Dial,
 // unless ctx is done.
 func (d *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
@@ -31,6 +35,8 @@ func (d *Driver) Reach(ctx context.Context, name string, want uint32) uint32 {
 type dials struct {
 	mu   sync.Mutex
 	done map[string]chan struct{}
+
+	seeds seedDials
 }
 
 // Dial starts a connection attempt to a node, or joins the one in progress, and returns a channel
@@ -63,10 +69,26 @@ func (d *Driver) Dial(name string, want uint32) <-chan struct{} {
 func (d *Driver) dial(transport peers.Transport, name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), DialTimeout)
 	defer cancel()
-	if transport.Dial(ctx, name) == nil {
-		d.awaitConnection(ctx, transport, name)
+	result := make(chan error, 1)
+	go func() { result <- d.attempt(transport, name) }()
+	select {
+	case err := <-result:
+		if err == nil {
+			d.awaitConnection(ctx, transport, name)
+		}
+	case <-ctx.Done():
 	}
 	d.finishDial(name)
+}
+
+// attempt dials a node and records the outcome. It outlasts DialTimeout, so that a slow rejection
+// is not taken for silence.
+func (d *Driver) attempt(transport peers.Transport, name string) error {
+	ctx, cancel := context.WithTimeout(d.ctx, attemptTimeout)
+	defer cancel()
+	err := transport.Dial(ctx, name)
+	d.dials.seeds.record(name, err)
+	return err
 }
 
 // connectionPoll is how often a dial checks whether the ergo runtime has registered its connection.

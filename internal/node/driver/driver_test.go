@@ -18,9 +18,9 @@ func TestWaitForUntriedPeersUsesMonotonicTime(t *testing.T) {
 	d.opts.PeersKnown = make(chan struct{})
 	life := paxos.NodeID{Name: d.name, Incarnation: uint64(time.Now().AddDate(1, 0, 0).UnixMilli()) << 16}
 	d.id.Store(&identity{life, life})
-	require.True(t, d.findUnconnected().Untried)
+	require.True(t, d.findUnconnected(nil, d.arePeersKnown()).Untried)
 	d.startedAt.Add(-paxos.DefaultTiming.StartupGrace)
-	require.False(t, d.findUnconnected().Untried)
+	require.False(t, d.findUnconnected(nil, d.arePeersKnown()).Untried)
 }
 
 // A resent prepare is rejected because of the promise to the first one. That is a slow reply, not a

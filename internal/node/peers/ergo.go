@@ -40,8 +40,8 @@ const (
 	probeName = "PaxosKV.Nobody"
 )
 
-// ergoTransport is the Transport of a node that runs ergo's own network stack. It has no
-// diagnostics.
+// ergoTransport is the Transport of a node that runs ergo's own network stack. Its only
+// diagnostics are the errors of Dial.
 type ergoTransport struct {
 	Bare
 	node        node.Node
@@ -130,13 +130,19 @@ func (t *ergoTransport) connect(name string) (err error) {
 	if !t.node.IsAlive() {
 		return errNodeStopped
 	}
-	if err = t.node.Connect(name); err != nil && t.connectWithVersion6(name) {
+	began := time.Now()
+	err = t.node.Connect(name)
+	elapsed := time.Since(began)
+	if err != nil && t.connectWithVersion6(name) {
 		err = nil
 	}
 	if err == nil && !t.node.IsAlive() { // ergo has closed only the connections that it had when it stopped
 		return errors.Join(errNodeStopped, t.node.Disconnect(name))
 	}
-	return err
+	if err != nil {
+		return fmt.Errorf("%w: %w", err, t.explainFailure(name, elapsed))
+	}
+	return nil
 }
 
 // connectWithVersion6 connects to an Erlang node through a temporary static route, and reports

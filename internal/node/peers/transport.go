@@ -26,6 +26,8 @@ type Transport interface {
 	// IsErgo reports whether either end of the connection to a node is ergo's own network stack.
 	// Such a connection reorders messages, carries no frames, and has ergo's codec.
 	IsErgo(name string) bool
+	// IsErlang reports whether a connected node is known to be an Erlang node, which runs no store.
+	IsErlang(name string) bool
 	// Dial makes one attempt to connect to a node, unless it is connected, and waits for the
 	// result.
 	Dial(ctx context.Context, name string) error
@@ -124,6 +126,7 @@ type Bare struct{}
 func (Bare) Features() Features                      { return Features{} }
 func (Bare) Link(string) (uint32, uint64)            { return 0, 0 }
 func (Bare) IsErgo(string) bool                      { return false }
+func (Bare) IsErlang(string) bool                    { return false }
 func (Bare) Dial(context.Context, string) error      { return errors.ErrUnsupported }
 func (Bare) Probe(context.Context, string) bool      { return false }
 func (Bare) Silence() time.Duration                  { return 0 }

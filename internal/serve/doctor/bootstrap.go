@@ -20,7 +20,7 @@ func checkUninitialized(d *diagnosis) {
 		switch {
 		case why != "":
 			if blocked[why] != nil {
-				d.add(Critical, status.Unite, "%s %s: %s", list(blocked[why]), inflect(len(blocked[why]), "is waiting", "are waiting"), why)
+				d.add(Critical, n.Report.AdviceForWithheld(), "%s %s: %s", list(blocked[why]), inflect(len(blocked[why]), "is waiting", "are waiting"), why)
 				blocked[why] = nil
 			}
 		case len(d.clusters) > 0:
@@ -54,7 +54,7 @@ func (d *diagnosis) addNoCluster() {
 		return
 	}
 	advice := fmt.Sprintf("Start %s. If a cluster existed before, start its members instead, or repair the network to them: "+
-		"new nodes would bootstrap without its keys", plural(need-len(founders), "more node"))
+		"a new cluster would lack its keys", plural(need-len(founders), "more node"))
 	if need <= len(founders) {
 		advice = "They bootstrap a cluster within seconds of connecting: check the findings about their connections, then check again"
 	}
@@ -74,7 +74,7 @@ func checkDeclinedRebootstrap(d *diagnosis) {
 	}
 }
 
-// checkOlderSeeds reports nodes that are not ready because they have found an older cluster. The
+// checkOlderSeeds reports nodes that refuse writes because they have found an older cluster. The
 // finding does not block a restart, which is the remedy if that cluster is gone. While both
 // clusters run, checkClusterIDs does.
 func checkOlderSeeds(d *diagnosis) {
@@ -91,8 +91,8 @@ func checkOlderSeeds(d *diagnosis) {
 		slices.SortFunc(seeds, Compare)
 		d.addLasting(Critical, "Usually the older cluster is the one to keep; see docs/operating/split-cluster.md. "+
 			"If it is unrelated or permanently gone, remove its nodes from --join or --discover, and do a rolling restart",
-			"%s %s not ready, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
-			list(slices.Compact(seeds)))
+			"%s %s not ready and %s writes, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
+			inflect(len(unready), "refuses", "refuse"), list(slices.Compact(seeds)))
 	}
 }
 

@@ -77,7 +77,7 @@ func checkSeats(d *diagnosis) {
 	for _, c := range d.clusters {
 		l := c.latest
 		if free := l.Size - len(l.Seats); free > 0 && c.quorum {
-			d.add(Warning, fmt.Sprintf("Start %s: any new node fills a vacant seat, unless it has --no-seat", plural(free, "more node")),
+			d.add(Warning, fmt.Sprintf("Start %s: any new %s fills a vacant seat", plural(free, "more node"), c.successor()),
 				"%d of %s %s vacant", free, plural(l.Size, "seat"), inflect(free, "is", "are"))
 		}
 		if l.Target != 0 && l.Target != l.Size {
@@ -89,9 +89,11 @@ func checkSeats(d *diagnosis) {
 			switch {
 			case !c.quorum || n == nil || n.Report == nil: // another check reports the quorum or the node
 			case n.Report.Cluster != "" && n.Report.Cluster != c.id:
-				d.add(Warning, "A spare replaces it automatically; start another node if there is no spare, or all have --no-seat",
+				d.add(Warning, "A spare replaces it automatically; start one if there is no other "+c.successor(),
 					"cluster %s lists %s as a member, but that node now belongs to cluster %s", c.id, s.Node, n.Report.Cluster)
 			case n.Report.Failed != "" || n.Report.Damage.LostState != "" || s.Vacated:
+			case n.Report.Incarnation != s.Incarnation && c.lacksDisk(n.Report):
+				d.addInMemoryNamesake(s.Node)
 			case n.Report.Incarnation != s.Incarnation:
 				d.add(Warning, "It rejoins automatically within seconds of connecting to the other members; check again in 10 s",
 					"%s has restarted and is not a member again yet", s.Node)

@@ -67,7 +67,7 @@ func Diagnose(f Facts) []Finding {
 	for _, rule := range []func(*diagnosis){
 		checkClusterIDs, checkOlderSeeds, checkDeclinedRebootstrap, checkLostState, checkQuorum, checkUninitialized,
 		checkDataLoss, checkLostValues, checkDuplicateNames, checkFailedStores, checkDisks, checkDamage,
-		checkUnresponsiveNodes, checkConnections, checkSeats, checkVacatedSeats,
+		checkUnresponsiveNodes, checkConnections, checkSeats, checkVacatedSeats, checkStorage,
 		checkEpochs, checkRoom, checkCopies, checkCertificates, checkFiles, checkClocks, checkQueueUsage, checkBudgets, checkRights,
 		checkEPMD, checkSettings, checkOTPVersions,
 	} {

@@ -95,11 +95,34 @@ var cases = map[string]struct {
 		node(f, 1).Report.OlderSeeds, node(f, 2).Report.OlderSeeds = []string{"old@h"}, []string{"old@h"}
 	}, []string{"critical: node1@h and node2@h | not ready | older cluster | old@h. | split-cluster.md"}},
 
+	"unaccounted seeds": {1, 1, func(f *doctor.Facts) {
+		r := node(f, 1).Report
+		fresh(r)
+		r.Withheld, r.WithheldAdvice = "bootstrap blocked", status.AdviceForUnaccounted
+	}, []string{"critical: node1@h is waiting | bootstrap blocked | Start those nodes | !cookies"}},
+	"both kinds of members": {3, 3, func(f *doctor.Facts) { persistent(f, 2, 3) },
+		[]string{"warning: | both persistent and in-memory | node2@h and node3@h | --data-dir"}},
+	"an in-memory spare of persistent members": {4, 3, func(f *doctor.Facts) { persistent(f, 4); crowd(f, 4, "memory", true) }, nil},
+	"an in-memory standby of persistent members": {4, 3, func(f *doctor.Facts) { persistent(f, 4); node(f, 4).Report.Role = status.RoleStandby },
+		[]string{"warning: | standby node4@h | cannot replace | --data-dir"}},
+	"a persistent member restarts in memory": {3, 3, func(f *doctor.Facts) {
+		persistent(f, 3)
+		node(f, 3).Report.Incarnation, node(f, 3).Report.Voting = 9, false
+	}, []string{"warning: node3@h | without a data directory | former directory"}},
+	"a vacant seat of a persistent cluster": {2, 3, func(f *doctor.Facts) { persistent(f) },
+		[]string{"warning: | vacant | with a data directory"}},
+	"a majority has empty directories": {3, 3, func(f *doctor.Facts) {
+		persistent(f)
+		noQuorum(f)
+		node(f, 2).Report.Incarnation, node(f, 3).Report.Incarnation = 8, 9
+		node(f, 1).Report.WithoutState = []string{name(2), name(3)}
+	}, []string{"critical: | no quorum | empty | node2@h and node3@h | volumes | stop all nodes | --from-dir | !automatically"}},
+
 	"valid files": {3, 3, func(f *doctor.Facts) { node(f, 1).Report.Files = []status.File{{Kind: status.AccessFile}} }, nil},
 	"rejected files": {3, 3, func(f *doctor.Facts) {
 		node(f, 2).Report.Files = []status.File{{Kind: status.AccessFile, Rejected: "line 2"}, {Kind: status.AllowFile, Rejected: "empty"}}
 		node(f, 3).Report.Files = []status.File{{Kind: status.TLSFiles, Rejected: "no key"}, {Kind: "future", Rejected: "odd"}}
-	}, []string{"warning: node2@h | rejected | access file | the previous tokens | line 2 | Do not restart",
+	}, []string{"warning: node2@h | rejected | access file | its valid lines | line 2 | Do not restart",
 		"warning: node2@h | rejected | allow list | empty", "warning: node3@h | rejected | TLS files | no key",
 		"warning: node3@h | rejected | future file"}},
 
@@ -254,7 +277,7 @@ var cases = map[string]struct {
 	}, []string{"warning: node3@h | EPMD at h:4369 | invalid reply"}},
 	"a bucket that does not run, and one node less": {3, 3, func(f *doctor.Facts) { gone(f, 3, doctor.Refused); node(f, 2).Report.Down = []string{"b"} },
 		[]string{"warning: | bucket b | node2@h | not running | leave it running | more members", "warning: node3@h is not running"}},
-	"a bucket that does not run, with a disk": {2, 2, func(f *doctor.Facts) { r := node(f, 2).Report; r.Down, r.Disk = []string{"b"}, true },
+	"a bucket that does not run, with a disk": {2, 2, func(f *doctor.Facts) { persistent(f); node(f, 2).Report.Down = []string{"b"} },
 		[]string{"warning: | bucket b | node2@h | not running | not possible, restart it"}},
 
 	"withheld": {3, 3, func(f *doctor.Facts) {
@@ -462,7 +485,8 @@ func TestLastingFindingsDoNotBlockUpgrade(t *testing.T) {
 
 func stall(f *doctor.Facts, number int) {
 	r := node(f, number).Report
-	r.Disk, r.DiskStalled, r.DiskWait = true, true, 7100
+	persistent(f)
+	r.DiskStalled, r.DiskWait = true, 7100
 }
 
 func loseValues(f *doctor.Facts, number, count int, keys ...string) {

@@ -112,3 +112,12 @@ func onlyJoins(f *doctor.Facts, i int) {
 	fresh(node(f, i).Report)
 	node(f, i).Report.DeclinesBootstrap = true
 }
+
+// persistent gives all nodes a data directory, except those in inMemory.
+func persistent(f *doctor.Facts, inMemory ...int) {
+	for i, n := range f.Nodes {
+		if n.Report != nil {
+			n.Report.Disk = !slices.Contains(inMemory, i+1)
+		}
+	}
+}

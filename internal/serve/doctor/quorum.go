@@ -69,7 +69,7 @@ func (d *diagnosis) connectedMembers(r *status.Report) string {
 // addNoQuorum reports a cluster without a quorum, with the state of each member and the way to
 // recover.
 func (d *diagnosis) addNoQuorum(c *cluster) {
-	l := c.latest
+	l, cause := c.latest, ""
 	var states []string
 	for _, s := range l.Seats {
 		state, _, _ := d.seatState(c, s)
@@ -86,9 +86,13 @@ func (d *diagnosis) addNoQuorum(c *cluster) {
 		advice = d.quorumRecoveryAdvice(c, absent)
 	case d.hasLostState(c):
 		advice = "Follow the findings about damaged data directories, and delete no directory"
+	case len(c.withoutState()) > 0:
+		advice = status.AdviceWithoutState
+		cause = fmt.Sprintf("; the cause is %s on %s, and a persistent cluster does not bootstrap again",
+			status.CauseWithoutState, list(c.withoutState()))
 	}
-	d.add(Critical, advice, "cluster %s has no quorum and is unavailable: it needs %d of %s connected and voting; %s",
-		c.id, quorumOf(l.Size), plural(l.Size, "member"), strings.Join(states, ", "))
+	d.add(Critical, advice, "cluster %s has no quorum and is unavailable: it needs %d of %s connected and voting; %s%s",
+		c.id, quorumOf(l.Size), plural(l.Size, "member"), strings.Join(states, ", "), cause)
 }
 
 // seatState describes the member in seat s, and reports whether it is running in this cluster and

@@ -21,6 +21,7 @@ func full() status.Report {
 		Target: 4, Seats: []status.Seat{{Node: "node1@127.0.0.1", Incarnation: 1 << 60}, {Node: "node2@127.0.0.1"}},
 		Quorum: true, Voting: true, Merged: 3, ToMerge: 1024, Missing: []string{"node3@127.0.0.1"},
 		Foreign: []string{"zz"}, DeclinesBootstrap: true, OlderSeeds: []string{"b@h"},
+		WithheldAdvice: "Wait", WithoutState: []string{"c@h"}, NeedsDisk: true,
 		Files: []status.File{{Kind: status.AllowFile, Rejected: "empty", Age: 5}},
 		Peers: []status.Peer{{Node: "node2@127.0.0.1", Connected: true, Store: true, Address: "127.0.0.1:1",
 			Trouble: "no", Cause: status.Silent, RoundTrip: 200, Ahead: -5, Doubt: 100}},
@@ -71,6 +72,7 @@ func normal(r status.Report) status.Report {
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
+		r.WithoutState = []string{}
 		r.Alarms, r.Singletons = []status.Backlog{}, []status.Singleton{}
 		r.Replacement = status.Replacement{Old: []string{}, New: []string{}}
 		r.Backlogs, r.Damage.LostKeys = []status.Backlog{}, []string{}

@@ -24,7 +24,7 @@ func checkRoom(d *diagnosis) {
 			if n.Report.Room.Refusing {
 				refusing = append(refusing, n.Name)
 			}
-			d.checkRoomOf(n)
+			d.checkRoomOf(c, n)
 		}
 		if len(refusing) > 0 {
 			d.addLasting(Critical, "Delete keys, add capacity, or start a missing member that has room; writes then resume automatically. "+
@@ -35,12 +35,13 @@ func checkRoom(d *diagnosis) {
 	}
 }
 
-func (d *diagnosis) checkRoomOf(n *Node) {
+func (d *diagnosis) checkRoomOf(c *cluster, n *Node) {
 	orDelete := ", or delete keys; " + progname.Name + " usage shows the largest data"
 	r := n.Report
 	remedy := cmp.Or(resources[r.Room.Cause].remedy, "Add capacity")
 	switch usage := describeRoom(r); {
 	case !r.Member() && r.Role == status.RoleSeatless: // it stores nothing
+	case !r.Member() && r.Role == "" && c.lacksDisk(r): // more room would not get it a seat
 	case r.Room.Full && !r.Member():
 		d.addLasting(Warning, remedy+", or start it with --no-seat", "the spare %s has no room for the data, so it cannot replace a member: %s", n.Name, usage)
 	case r.Room.Full:

@@ -22,7 +22,7 @@ func checkVacatedSeats(d *diagnosis) {
 				continue
 			}
 			if r := d.reportOf(c, s); r != nil {
-				d.addUnseated(r)
+				d.addUnseated(c, r)
 				continue
 			}
 			d.add(Warning, d.vacancyAdvice(c),
@@ -32,19 +32,21 @@ func checkVacatedSeats(d *diagnosis) {
 	}
 }
 
-// addUnseated reports a running node whose seat is vacated. If it needs another role or more room,
-// the finding does not delay its own restart.
-func (d *diagnosis) addUnseated(r *status.Report) {
-	needsRestart := r.Role == status.RoleSeatless || r.Room.Full
+// addUnseated reports a running node whose seat is vacated. If it needs another role, a disk or
+// more room, the finding does not delay its own restart.
+func (d *diagnosis) addUnseated(c *cluster, r *status.Report) {
+	needsRestart := r.Role == status.RoleSeatless || r.Room.Full || c.lacksDisk(r)
 	add := d.adderUnlessAsked(func(asked *Node) bool { return needsRestart && asked.Name == r.Node })
-	add(Warning, returnAdvice(r), "%s is running, but its seat is still vacated, so it does not vote", r.Node)
+	add(Warning, returnAdvice(c, r), "%s is running, but its seat is still vacated, so it does not vote", r.Node)
 }
 
 // returnAdvice returns the next step for a running node whose seat is vacated.
-func returnAdvice(r *status.Report) string {
+func returnAdvice(c *cluster, r *status.Report) string {
 	switch {
 	case r.Role == status.RoleSeatless:
 		return "Start it without --no-seat, or start another node to take the seat"
+	case c.lacksDisk(r):
+		return status.AdviceForDisk
 	case r.Room.Full:
 		return "Give it room for the data, or start another node to take the seat"
 	}
@@ -53,10 +55,14 @@ func returnAdvice(r *status.Report) string {
 
 // vacancyAdvice returns how to fill or remove a vacated seat, and what a further failure means.
 func (d *diagnosis) vacancyAdvice(c *cluster) string {
-	advice := fmt.Sprintf("Start it or a spare, which takes the seat automatically and then merges, or remove the seat with \"%s resize %d\". "+
-		"Until then it cannot help to form a quorum", progname.Name, c.latest.Size-1)
+	withDisk := ""
+	if c.isPersistent() {
+		withDisk = " with a data directory"
+	}
+	advice := fmt.Sprintf("Start it or a spare%s, which takes the seat automatically and then merges, or remove the seat with \"%s resize %d\". "+
+		"Until then it cannot help to form a quorum", withDisk, progname.Name, c.latest.Size-1)
 	if d.countVoters(c) <= quorumOf(c.latest.Size) {
-		advice += ", so stop no other member. If one loses its disk, the survivors have the keys, and recover once a node runs under each name"
+		advice += ", so stop no other member. If one loses its disk, keep the survivors running, because they have the keys"
 	}
 	return advice + "; " + seeAbsentMember
 }

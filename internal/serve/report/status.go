@@ -21,7 +21,7 @@ import (
 func Of(s *bucket.Store) status.Report {
 	d := s.Driver.Diagnostics()
 	r := status.Report{Node: s.Name(), Incarnation: s.Driver.Self().Incarnation, Version: version(), Wire: codec.Version,
-		Now: time.Now().UnixMicro(), Up: d.Uptime, Wished: d.Size, Withheld: d.BootstrapBlocked,
+		Now: time.Now().UnixMicro(), Up: d.Uptime, Wished: d.Size, Withheld: d.BootstrapBlocked, WithheldAdvice: d.BootstrapAdvice,
 		Disk: d.Persistent, DiskStalled: d.DiskStalled, DiskWait: d.DiskWait, DiskMissing: d.DiskMissing, DiskNoSpace: d.DiskNoSpace}
 	if err := s.Driver.Err(); err != nil {
 		r.Failed = err.Error()
@@ -32,12 +32,13 @@ func Of(s *bucket.Store) status.Report {
 		if r.Disk {
 			addFill(&r, "queue to the disk", v.Backlog(), machine.MaxBacklog)
 		}
+		r.NeedsDisk = !r.Disk && hasPersistentMember(v)
 		r.Settings = settings(d.Timing, s.Driver.Limits())
 	})
 	r.Replacement = s.LastReplacement()
 	r.Scrubs, r.Damage = s.Driver.Integrity()
 	r.OwnSettings, r.Room = ownSettings(s.Driver.Limits()), status.RoomOf(s.Driver.Capacity())
-	addConnections(&r, s.Driver.Peers().Transport())
+	addConnections(&r, s.Driver.Peers().Transport(), d.Contacts)
 	addClocks(&r, d.Clocks)
 	addFromSources(&r, s) // after addConnections, which sets the certificates
 	r.Files, r.OlderSeeds = append(r.Files, s.Driver.Peers().Transport().Files()...), d.OlderSeeds
@@ -97,7 +98,7 @@ func addMembership(r *status.Report, v machine.View) {
 	}
 	r.Quorum, r.Voting, r.Missing = v.Quorum(), v.Voting(), v.Missing()
 	r.Merged, r.ToMerge = v.Merging()
-	r.DeclinesBootstrap = v.DeclinesBootstrap()
+	r.DeclinesBootstrap, r.WithoutState = v.DeclinesBootstrap(), v.WithoutState()
 	r.Loss, r.RolledBack = recentDataLoss(cfg, time.Now()), v.Standing() == paxos.RolledBack
 	for _, id := range v.Foreign() {
 		r.Foreign = append(r.Foreign, id.String())
@@ -106,6 +107,14 @@ func addMembership(r *status.Report, v machine.View) {
 		r.Peers = append(r.Peers, status.Peer{Node: p.Name, Connected: p.Connected, Store: !p.ID.IsZero(),
 			RoundTrip: v.RoundTrip(p.Name)})
 	}
+}
+
+// hasPersistentMember reports whether a member has announced that it has a data directory.
+func hasPersistentMember(v machine.View) bool {
+	return slices.ContainsFunc(v.Config().Members(), func(n paxos.NodeID) bool {
+		space := v.Space(n.Name)
+		return space != nil && space.Persistent
+	})
 }
 
 // addCopy adds the node's role, and the state of its copy of the data.
@@ -160,28 +169,33 @@ func sortedNumbers(values map[string]int64) []status.Number {
 }
 
 // addConnections adds the diagnostics of the transport, including the nodes that cannot be reached.
-func addConnections(r *status.Report, t peers.Transport) {
+func addConnections(r *status.Report, t peers.Transport, contacts map[string]driver.Contact) {
 	r.Port, r.Mapper, r.Certificates = int(t.Port()), int(t.Mapper()), t.Certificates()
 	for name, addresses := range t.Twins() {
 		r.Twins = append(r.Twins, status.Twin{Node: name, Addresses: addresses})
 	}
 	slices.SortFunc(r.Twins, func(a, b status.Twin) int { return strings.Compare(a.Node, b.Node) })
-	errs, contacts := t.Trouble(), t.Contacts()
+	errs := make(map[string]error)
+	for name, c := range contacts {
+		if c.Err != nil && c.State != status.Linked {
+			errs[name] = c.Err
+		}
+	}
 	for i := range r.Peers {
 		p := &r.Peers[i]
 		p.Address = t.Address(p.Node)
 		if err := errs[p.Node]; err != nil && !p.Connected {
-			p.Trouble, p.Cause = err.Error(), errorKind(contacts[p.Node])
+			p.Trouble, p.Cause = err.Error(), errorKind(contacts[p.Node].State)
 		}
 		delete(errs, p.Node)
 	}
 	for name, err := range errs { // nodes that were never connected
-		r.Peers = append(r.Peers, status.Peer{Node: name, Address: t.Address(name), Trouble: err.Error(), Cause: errorKind(contacts[name])})
+		r.Peers = append(r.Peers, status.Peer{Node: name, Address: t.Address(name), Trouble: err.Error(), Cause: errorKind(contacts[name].State)})
 	}
 	slices.SortFunc(r.Peers, func(a, b status.Peer) int { return strings.Compare(a.Node, b.Node) })
 }
 
-// errorKind returns the kind of connection error in a value of Transport.Contacts, or "" if it is
+// errorKind returns the kind of connection error in a driver.Contact's State, or "" if it is
 // not an error.
 func errorKind(contact string) string {
 	if contact == status.Linked || contact == status.Trying {
