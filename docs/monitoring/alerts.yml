@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports that keys were lost"
-          description: "More members restarted without their state than the cluster tolerates, and it was re-bootstrapped from the survivors. Run paxoskv doctor for details, and put the missing keys again."
+          description: "More members restarted without their state than the in-memory cluster tolerates, and it was re-bootstrapped from the survivors. Run paxoskv doctor for details, and put the missing keys again."
 
       - alert: PaxosKVTwoClusters
         expr: paxoskv_foreign_clusters > 0
@@ -50,8 +50,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot bootstrap: the handshake with a running peer is rejected"
-          description: "GET /readyz?verbose on that node names the peer. Match their cookies, certificates and --allow lists."
+          summary: "{{ $labels.instance }} cannot bootstrap a cluster"
+          description: "GET /readyz?verbose on that node names the peers, the cause and the remedy: docs/operating/split-cluster.md."
 
       - alert: PaxosKVTwins
         expr: paxoskv_twin_names > 0
