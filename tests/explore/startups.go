@@ -94,7 +94,8 @@ func searchStartups(r *StartupRun) (res Result) {
 				f.take(s)
 			}
 			state := f.describe()
-			if res.Violation = f.check(); res.Violation != "" {
+			res.Violation = f.check()
+			if res.Violation != "" {
 				for _, s := range trace {
 					res.Trace = append(res.Trace, s.String())
 				}

@@ -93,10 +93,20 @@ func (w *world) checkWaitIsExcused(l *incarnation) {
 		w.witness.checkSalvageIsExcused(&salvaged)
 	case w.opt.Outages > 0:
 		w.checkNothingLost(&salvaged)
-	case w.opt.BoundedLoss:
+	case w.opt.BoundedLoss && !w.hasLostResetSources(cfg):
 		w.fail("a tolerated loss needs an operator", "%s waits for %v in %s", l.id, without, showConfig(cfg))
 	}
 	w.checkAgreement()
+}
+
+// hasLostResetSources reports whether too few sources of the last reset are left for a merge.
+// toleratesLoss allows that, because it also counts a member that has filled a vacant seat since.
+func (w *world) hasLostResetSources(c *paxos.Config) bool {
+	isLost := func(n paxos.NodeID) bool {
+		l := w.hostOf(n.Name).running
+		return l == nil || l.id != n
+	}
+	return len(slices.DeleteFunc(slices.Clone(c.Reset.Sources), isLost)) < c.Reset.Need
 }
 
 // giveDirectories follows the doctor's advice for in-memory nodes beside persistent members: it
