@@ -73,8 +73,8 @@ func Ends() []OTP {
 }
 
 // unlessOmitted returns o, or the oldest installation if this run of CI omits the part, so that a
-// test with nodes of two releases still runs. The substitute has a Release of its own, because tests
-// derive the names of nodes from it.
+// test with nodes of two releases still runs. The substitute has a Release of its own, because
+// tests derive the names of nodes from it.
 func (o OTP) unlessOmitted(part parts.Conditional) OTP {
 	if !part.IsOmitted() {
 		return o
