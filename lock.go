@@ -59,13 +59,14 @@ func (s *Store) Lock(ctx context.Context, key any) (*Lock, error) {
 }
 
 // TryLock is like Lock, but returns ErrLocked instead of waiting for another holder. It does not
-// queue, so it may acquire the lock between two waiters.
+// queue, so it may acquire the lock between two waiters. It returns ErrRefused if the cluster
+// refuses writes because it has met an older one, whereas Lock waits.
 func (s *Store) TryLock(ctx context.Context, key any) (*Lock, error) {
 	return s.lock(ctx, key, false, coord.Lock)
 }
 
-// fullRetryDelay is the delay after a full cluster has refused a lock, before jitter. The call does
-// not return, because elections treat each of its errors as final.
+// fullRetryDelay is the delay after a full or a younger cluster has refused a lock, before jitter.
+// The call does not return, because elections treat each of its errors as final.
 const fullRetryDelay = time.Second
 
 // lockFunc is coord.Lock, or a variant of it.
@@ -77,10 +78,10 @@ func (s *Store) lock(ctx context.Context, key any, wait bool, acquire lockFunc) 
 		if cause := context.Cause(ctx); cause != nil && errors.Is(err, ErrErased) && !errors.Is(err, cause) {
 			return nil, fmt.Errorf("%w (%w)", err, cause) // the session has exited, and only ctx prevents the retry
 		}
-		if err == nil || isPermanentError(ctx, err) {
+		if err == nil || isPermanentError(ctx, err) || !wait && errors.Is(err, ErrRefused) {
 			return l, err
 		}
-		if !errors.Is(err, ErrFull) {
+		if !errors.Is(err, ErrFull) && !errors.Is(err, ErrRefused) {
 			sleepBeforeRetry(ctx)
 		} else if !sleep.Jittered(ctx, fullRetryDelay) {
 			return nil, fmt.Errorf("%w (%w)", err, context.Cause(ctx))
