@@ -37,8 +37,8 @@ func copyDisk(t *testing.T, from, to string) {
 }
 
 // All nodes get other names. With a part of the disks renamed, a majority goes on, and the
-// rest is refused until it is renamed too. If the old cluster runs again, from a copy, each
-// keeps to itself.
+// rest is refused until it is renamed too. If the old cluster runs again, from a copy, it
+// refuses writes.
 func TestRenamedMajorityServesAndRejectsOldNames(t *testing.T) {
 	t.Parallel()
 	parts.Long(t)
@@ -82,6 +82,7 @@ func TestRenamedMajorityServesAndRejectsOldNames(t *testing.T) {
 	}
 	cluster.Gone(t, nodes, "after")
 	cluster.Holds(t, nodes, "k", want)
-	cluster.Put(t, nodes[0], "after", "old")
+	_, err := nodes[0].Put("after", "old")
+	require.ErrorContains(t, err, "older cluster")
 	cluster.Holds(t, moved, "after", after)
 }
