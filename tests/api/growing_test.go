@@ -12,13 +12,11 @@ import (
 	"time"
 
 	"github.com/ergo-services/ergo/gen"
-	"github.com/ergo-services/ergo/node"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/app"
 	"github.com/paxoskv/paxoskv/discover"
-	"github.com/paxoskv/paxoskv/dist"
 	"github.com/paxoskv/paxoskv/sup"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
@@ -98,37 +96,39 @@ func (d *lateDiscoverer) Discover(ctx context.Context) ([]discover.Node, error) 
 	return nil, nil
 }
 
-// An older cluster that only connects to a node has no effect on its readiness.
-func TestOnlyOwnSeedsInOlderClusterFailReadiness(t *testing.T) {
+func TestYoungerClusterRefusesWritesUntilOlderIsGone(t *testing.T) {
 	parts.Long(t)
-	var ofOlder, ofYounger lateDiscoverer
+	ctx := apptest.Context(t)
+	var ofOlder lateDiscoverer
 	older := startAlone(t, "older@127.0.0.1", paxoskv.InMemory(), paxoskv.Discover(&ofOlder))
 	bootstrapped := time.Now().Unix()
 	expect.Eventually(t, "the next second", func() bool { return time.Now().Unix() > bootstrapped })
-	wire, n, err := dist.Start(t.Context(), "embedded@127.0.0.1", node.Options{
-		System:       node.System{DisableAnonMetrics: true},
-		Applications: []gen.ApplicationBehavior{app.New(app.Options{Size: 1, InMemory: true})},
-	}, dist.Options{Cookie: "secret", Silence: expect.Silence})
+	younger := startAlone(t, "younger@127.0.0.1", paxoskv.InMemory(), paxoskv.EmptiableBuckets("jobs"))
+	entry, err := younger.Set(ctx, "color", "red")
 	require.NoError(t, err)
-	t.Cleanup(func() { n.Stop(); wire.Stop() })
-	embedded, err := paxoskv.Of(n)
-	require.NoError(t, err)
-	require.NoError(t, embedded.WaitForQuorum(apptest.Context(t)))
-	younger := startAlone(t, "younger@127.0.0.1", paxoskv.InMemory(), paxoskv.Discover(&ofYounger))
 
-	ofOlder.nodes.Store(&discover.Static{{Name: "younger@127.0.0.1"}, {Name: "embedded@127.0.0.1"}})
-	for _, kv := range []*paxoskv.Store{younger, embedded} {
-		awaitPage(t, kv, "/metrics", http.StatusOK, "paxoskv_foreign_clusters 1")
-		awaitPage(t, kv, "/readyz", http.StatusOK, "ok")
-	}
-
-	ofYounger.nodes.Store(&discover.Static{{Name: "older@127.0.0.1"}})
-	require.NoError(t, wire.Connect("older@127.0.0.1"))
-	for _, kv := range []*paxoskv.Store{younger, embedded} {
-		awaitPage(t, kv, "/readyz?verbose", http.StatusServiceUnavailable, "discovers (older@127.0.0.1)")
-	}
+	ofOlder.nodes.Store(&discover.Static{{Name: "younger@127.0.0.1"}})
+	awaitPage(t, younger, "/readyz?verbose", http.StatusServiceUnavailable, "older cluster exists (older@127.0.0.1)")
 	awaitPage(t, older, "/readyz", http.StatusOK, "ok")
+	for name, write := range map[string]func() error{
+		"Put":      func() error { _, err := younger.Put(ctx, "size", 1); return err },
+		"Delete":   func() error { return younger.Delete(ctx, entry) },
+		"TryLock":  func() error { _, err := younger.TryLock(ctx, "lock"); return err },
+		"Empty":    func() error { return younger.Bucket("jobs").Empty(ctx) },
+		"Transact": func() error { return younger.Transact(ctx, []any{"a", "b"}, setBoth) },
+	} {
+		require.ErrorIs(t, write(), paxoskv.ErrRefused, name)
+	}
+	_, err = younger.Get(ctx, "color")
+	require.NoError(t, err)
 
-	ofYounger.nodes.Store(nil)
+	require.NoError(t, older.Close())
 	awaitPage(t, younger, "/readyz", http.StatusOK, "ok")
+	require.NoError(t, younger.Delete(ctx, entry))
+}
+
+func setBoth(tx *paxoskv.Txn, _ []paxoskv.Entry) error {
+	tx.Set("a", 1)
+	tx.Set("b", 2)
+	return nil
 }

@@ -48,8 +48,8 @@ type Config struct {
 	NoShell   bool
 	Web       Web
 
-	// IgnoreRefusals bootstraps a new cluster even if peers that are rejected or unaccounted for may
-	// have one.
+	// IgnoreRefusals bootstraps a new cluster even if peers that are rejected or unaccounted for
+	// may have one.
 	IgnoreRefusals bool
 	// NoBootstrap lets the node only join an existing cluster.
 	NoBootstrap bool

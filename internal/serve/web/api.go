@@ -79,6 +79,7 @@ func clusterOf(r status.Report) cluster {
 // rest.
 func statusBody(r status.Report) status.Report {
 	r.Files, r.OlderSeeds, r.DeclinesBootstrap = nil, nil, false
+	r.WithheldAdvice, r.WithoutState, r.NeedsDisk = "", nil, false
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
 	r.Scrubs, r.Damage = status.Scrubs{}, status.Damage{}
 	r.DescribesWork, r.Alarms, r.Counting = false, nil, false

@@ -230,7 +230,11 @@ func (c *Cluster) StartProgram(program string, number int, flags ...string) *She
 	if c.setup.Disk != "" {
 		args = append(args, "--data-dir", c.Disk(number))
 	}
-	p := c.start(number, program, append(args, flags...), []string{config.EnvOf("cookie") + "=" + c.cookie, "HOME=" + os.TempDir()})
+	env := []string{"HOME=" + os.TempDir()}
+	if !slices.Contains(flags, "--cookie") { // a node refuses a variable that a flag hides
+		env = append(env, config.EnvOf("cookie")+"="+c.cookie)
+	}
+	p := c.start(number, program, append(args, flags...), env)
 	s := newShell(c, number, p)
 	reply, err := s.Do("cluster")
 	require.NoError(c.t, err, "%s starts", Name(number))

@@ -71,13 +71,13 @@ func checkDisk(r status.Report) check {
 }
 
 // checkCluster fails on a node whose cluster was bootstrapped beside the one that it was meant to
-// join. It would report that cluster's keys as absent, and grant its locks.
+// join. It reports that cluster's keys as absent, and refuses writes.
 func checkCluster(r status.Report) check {
 	if len(r.OlderSeeds) == 0 {
 		return check{"cluster", true, "no split is known"}
 	}
-	return check{"cluster", false, "an older cluster exists among the nodes that this node joins or discovers (" +
-		strings.Join(r.OlderSeeds, ", ") + "), and this node's cluster lacks its keys: run paxoskv doctor, " +
+	return check{"cluster", false, "an older cluster exists (" +
+		strings.Join(r.OlderSeeds, ", ") + "), so this node's cluster, which lacks its keys, refuses writes: run paxoskv doctor, " +
 		"and see docs/operating/split-cluster.md"}
 }
 
@@ -99,6 +99,10 @@ func checkSeat(r status.Report) check {
 		return check{"seat", true, "this node is a member"}
 	case (!named || s.Vacated) && r.Role == status.RoleSeatless:
 		return check{"seat", true, "this node takes no seat, and serves requests through the members"}
+	case named && r.NeedsDisk:
+		return check{"seat", false, "this node is in-memory, and cannot take the seat of a persistent member. " + status.AdviceForDisk}
+	case r.NeedsDisk:
+		return check{"seat", true, "this node is in-memory, and serves requests through the persistent members"}
 	case s.Vacated && r.Room.Full:
 		return check{"seat", false, "the seat of this node was vacated, and it has no room for the data; give it as much as the members have"}
 	case s.Vacated:

@@ -27,7 +27,7 @@ func (o output) report(r *status.Report) {
 	o.gauge("members_connected", "Members connected to this node, including itself.", float64(len(r.Members())))
 	o.gauge("peers_connected", "Connected peers that run the store.", float64(r.Others()))
 	o.gauge("cluster_epoch", "Epoch of the cluster's configuration. It increases with each membership change.", float64(r.Epoch))
-	o.gauge("founding_withheld", "Whether bootstrap is blocked because the handshake with a running peer is rejected: 1 or 0.", boolValue(r.Withheld != ""))
+	o.gauge("founding_withheld", "Whether bootstrap is blocked although enough nodes are connected: 1 or 0.", boolValue(r.Withheld != ""))
 	o.gauge("has_lost_keys", "Whether the cluster was re-bootstrapped after more failures than it tolerates: 1 or 0.", boolValue(r.Loss != ""))
 	o.gauge("twin_names", "Node names that this node sees in use by more than one running node.", float64(len(r.Twins)))
 	o.gauge("foreign_clusters", "Other clusters that this node has detected. Separate clusters never combine.", float64(len(r.Foreign)))
