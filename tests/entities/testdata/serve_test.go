@@ -9,7 +9,8 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/spawn"
 )
 
-// TestServe is added to this package in the last release, and serves its goDriver to a releasedDriver.
+// TestServe is added to this package in the last release, and serves its goDriver to a
+// releasedDriver.
 func TestServe(t *testing.T) {
 	spawn.Serve(memberEnv, func(c memberConfig) (any, error) {
 		g := startMember(t, c, os.Stderr)
