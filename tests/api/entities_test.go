@@ -61,7 +61,7 @@ func TestStartHostsEntitiesAndCloseDrainsThem(t *testing.T) {
 	for role, option := range map[string]paxoskv.StartOption{"NoSeat": paxoskv.NoSeat(), "Standby": paxoskv.Standby()} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			n, farewells := storetest.NewNetwork(t), entity.Kind{Name: "farewells", Actor: &farewell{}}
+			n, farewells := storetest.NewNetworkOfOne(t), entity.Kind{Name: "farewells", Actor: &farewell{}}
 			router := n.Start(0, paxoskv.Size(1), paxoskv.Entities(tallies.Kind))
 			require.Empty(t, tallies.Hosts(router))
 			require.Contains(t, readinessOf(router), "[+] entities")
@@ -82,7 +82,7 @@ func TestStartHostsEntitiesAndCloseDrainsThem(t *testing.T) {
 
 func TestEveryHandleCallsEntitiesUntilClose(t *testing.T) {
 	for range 2 { // Default follows the restart
-		kv := storetest.NewNetwork(t).Start(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies))
+		kv := storetest.NewNetworkOfOne(t).Start(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies))
 		handles := []*paxoskv.Store{kv, kv.Text(), kv.Bucket("jobs"), paxoskv.Default(), paxoskv.Default().Bucket("unknown")}
 		for i, handle := range handles {
 			requireTally(t, handle, i+1)
@@ -117,7 +117,7 @@ func TestReadinessWaitsOnlyForKindsOfStart(t *testing.T) {
 
 func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 	t.Parallel()
-	kv := storetest.NewNetwork(t).Start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
+	kv := storetest.NewNetworkOfOne(t).Start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
 	requireTally(t, kv, 1)
 	apptest.KillAndAwaitRestart(t, storetest.Internals(kv).Node(), tallies.Name)
 	expect.Eventually(t, "readiness", func() bool { return strings.Contains(readinessOf(kv), "[+] entities") })
@@ -135,7 +135,7 @@ func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
 func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n := storetest.NewNetwork(t).Persistent()
+	n := storetest.NewNetworkOfOne(t).Persistent()
 	options := []paxoskv.StartOption{paxoskv.Size(1), paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies)}
 	kv := n.Start(0, options...)
 	requireTally(t, kv, 1)
@@ -147,7 +147,7 @@ func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
 func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n, ctx := storetest.NewNetwork(t), apptest.Context(t)
+	n, ctx := storetest.NewNetworkOfOne(t), apptest.Context(t)
 	member := n.Start(0, paxoskv.Size(1), paxoskv.Limits{Stored: apptest.Quota}, paxoskv.Entities(tallies))
 	requireTally(t, member, 1)
 	free := apptest.Fill(t, member)
@@ -170,7 +170,7 @@ func TestStartDoesNotWaitForRoomForHostKey(t *testing.T) {
 func TestStartDoesNotWaitForUpgradeOfOldHost(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	n, ctx := storetest.NewNetwork(t), apptest.Context(t)
+	n, ctx := storetest.NewNetworkOfOne(t), apptest.Context(t)
 	member, versioned := n.Start(0, paxoskv.Size(1)), &entity.Type[int]{Kind: entity.Kind{Name: "versioned", Version: 1}}
 	// A host of release 0.4 has a host key, and no info key.
 	key := entitykey.HostKey(etf.Atom(versioned.Name), member.ProcessByName("PaxosKV").Self())
@@ -221,7 +221,7 @@ func TestStartRejectsInvalidKinds(t *testing.T) {
 		{&entity.Type[int]{Kind: entity.Kind{Name: "both", Actor: &farewell{}}}, "has an Actor"},
 		{foreignKind{}, "foreignKind"},
 	} {
-		_, err := storetest.NewNetwork(t).TryStart(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies, c.kind))
+		_, err := storetest.NewNetworkOfOne(t).TryStart(0, paxoskv.Size(1), paxoskv.Buckets("jobs"), paxoskv.Entities(tallies, c.kind))
 		require.ErrorIs(t, err, paxoskv.ErrRefused)
 		require.ErrorContains(t, err, c.cause)
 	}
@@ -230,7 +230,7 @@ func TestStartRejectsInvalidKinds(t *testing.T) {
 func TestStartFailsIfHostCannotRun(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
-	_, err := storetest.NewNetwork(t).TryStart(0, paxoskv.Size(1), paxoskv.Limits{Key: 32}, paxoskv.Entities(tallies))
+	_, err := storetest.NewNetworkOfOne(t).TryStart(0, paxoskv.Size(1), paxoskv.Limits{Key: 32}, paxoskv.Entities(tallies))
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
 	require.ErrorContains(t, err, `kind "tallies"`)
 }

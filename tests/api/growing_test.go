@@ -104,6 +104,8 @@ func TestYoungerClusterRefusesWritesUntilOlderIsGone(t *testing.T) {
 	bootstrapped := time.Now().Unix()
 	expect.Eventually(t, "the next second", func() bool { return time.Now().Unix() > bootstrapped })
 	younger := startAlone(t, "younger@127.0.0.1", paxoskv.InMemory(), paxoskv.EmptiableBuckets("jobs"))
+	_, err := younger.Bucket("jobs").Put(ctx, "job", 1)
+	require.NoError(t, err)
 	entry, err := younger.Set(ctx, "color", "red")
 	require.NoError(t, err)
 

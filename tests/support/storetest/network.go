@@ -23,9 +23,20 @@ type Network struct {
 	ports []int
 	// dir is the parent of the data directories; empty for in-memory nodes.
 	dir string
+	// members are the nodes that each node joins.
+	members []string
 }
 
-func NewNetwork(t testing.TB) Network { return Network{t: t, ports: ports.Free(t, len(NodeNames))} }
+func NewNetwork(t testing.TB) Network {
+	return Network{t: t, ports: ports.Free(t, len(NodeNames)), members: NodeNames[:3]}
+}
+
+// NewNetworkOfOne returns a network for a cluster of size 1, whose nodes join only the first.
+func NewNetworkOfOne(t testing.TB) Network {
+	n := NewNetwork(t)
+	n.members = NodeNames[:1]
+	return n
+}
 
 // Persistent returns the network with a data directory for each node.
 func (n Network) Persistent() Network {
@@ -41,7 +52,7 @@ func (n Network) TryStart(i int, opts ...paxoskv.StartOption) (*paxoskv.Store, e
 	}
 	all := []paxoskv.StartOption{storage, paxoskv.Cookie("secret"), LongSilence(),
 		paxoskv.NoEPMD(), paxoskv.Listen(fmt.Sprint("127.0.0.1:", n.ports[i]))}
-	for member, name := range NodeNames[:3] {
+	for member, name := range n.members {
 		all = append(all, paxoskv.Join(fmt.Sprint(name, ":", n.ports[member])))
 	}
 	return paxoskv.Start(apptest.Context(n.t), NodeNames[i], append(all, opts...)...)
