@@ -35,6 +35,7 @@ type Options struct {
 
 	StartTimeout time.Duration // How long a node may take to become ready.
 	StopTimeout  time.Duration // How long a node may take to exit before it is killed.
+	IsPersistent bool          // The nodes have data directories.
 }
 
 // Cluster is the set of node processes that a launcher has started. It is not safe for concurrent

@@ -153,6 +153,13 @@ func TestStartFailsIfNodeIsNotReady(t *testing.T) {
 	})
 }
 
+func TestStopFailsIfPersistentNodeIsKilled(t *testing.T) {
+	opts, logs := options(1, "stubborn")
+	opts.StopTimeout, opts.IsPersistent = 10*time.Millisecond, true
+	require.ErrorContains(t, start(t, opts).Stop(), "node1 did not stop within 10ms")
+	requireGone(t, pidOf(t, logs, 1))
+}
+
 func TestStopTerminatesNodesInAnyState(t *testing.T) {
 	for _, test := range []struct {
 		name, sort string

@@ -32,12 +32,13 @@ type Node struct {
 	out           *output
 	exited        chan struct{} // Closed when the process has exited and its output is drained.
 	grace         time.Duration
+	isPersistent  bool
 	paused        bool
 	stopRequested atomic.Bool // Set by Stop and Kill, whose exits are not logged.
 }
 
 func startNode(opts Options, n int) (*Node, error) {
-	c := &Node{cmd: opts.Command(n), exited: make(chan struct{}), grace: opts.StopTimeout,
+	c := &Node{cmd: opts.Command(n), exited: make(chan struct{}), grace: opts.StopTimeout, isPersistent: opts.IsPersistent,
 		out: &output{prefix: fmt.Sprintf("node%d| ", n), to: opts.Logs, ready: make(chan struct{})}}
 	logs := shell.NewLogs(c.out)
 	c.cmd.Stdout, c.cmd.Stderr = logs, logs
@@ -120,17 +121,24 @@ func (n *Node) Kill() error {
 }
 
 // Stop shuts the process down by closing its standard input. It kills the process if it is paused
-// or exceeds StopTimeout. It returns an error if the node reports that its stop has failed.
+// or exceeds StopTimeout. It returns an error if the node reports that its stop has failed, or if a
+// persistent node exceeds StopTimeout, because its disk may hang.
 func (n *Node) Stop() error {
 	wasUp := n.up()
 	n.stopRequested.Store(true)
 	n.in.Close()
-	if n.paused || !closedWithin(n.exited, n.grace) {
+	if n.paused {
 		return n.Kill()
 	}
+	name := strings.TrimSuffix(n.out.prefix, "| ")
+	if !closedWithin(n.exited, n.grace) {
+		if err := n.Kill(); err != nil || !n.isPersistent {
+			return err
+		}
+		return fmt.Errorf("local: %s did not stop within %v, and was killed; check its log and its disk", name, n.grace)
+	}
 	if status := n.cmd.ProcessState.ExitCode(); wasUp && status > 0 {
-		return fmt.Errorf("local: %s did not stop cleanly, and exited with the status %d; its log has the cause",
-			strings.TrimSuffix(n.out.prefix, "| "), status)
+		return fmt.Errorf("local: %s did not stop cleanly, and exited with the status %d; its log has the cause", name, status)
 	}
 	return nil
 }
