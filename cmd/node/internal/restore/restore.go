@@ -88,6 +88,9 @@ func Run(ctx context.Context, c *remote.Cluster, file *archive.Archive, o Option
 		err = r.checkRoom(ctx, buckets)
 	}
 	if err == nil {
+		err = r.announceConflict(ctx, buckets)
+	}
+	if err == nil {
 		err = r.raiseTokens(ctx, file.MaxToken, r.reports[0])
 	}
 	if err != nil {
