@@ -72,12 +72,11 @@ func TestKeysAreSwappedRenewedAndDeleted(t *testing.T) {
 	r.expectEntry(t, statusFailed, "renew ready --rev %s --until +1h", permanent.Rev)
 }
 
-func TestDeleteBreaksLockAndStopsItsJob(t *testing.T) {
+func TestDeleteBreaksLockAndKillsItsJob(t *testing.T) {
 	r := startCluster(t)
 	holder, out := r.under(t, "job", "1m", "trap 'echo stops; exit' TERM; sleep 600 &", "wait")
 	r.shell(t, "delete job", "ok")
-	require.True(t, out.Scan())
-	require.Equal(t, "stops", out.Text())
+	require.False(t, out.Scan(), "the job has had time to print %q", out.Text())
 	require.Error(t, wait(t, holder))
 	require.Equal(t, statusFailed, holder.ProcessState.ExitCode())
 	_, errs, status := r.run(t, "lock job --try -- true")

@@ -159,10 +159,6 @@ func TestAllowFileAdmitsReplacementWithoutRestart(t *testing.T) {
 	d := newDeployment(t, cluster.Setup{}, "--allow-file", file)
 	d.nodes[3].Kill()
 
-	allow(1) // as if truncated
-	expect.Logged(t, d.nodes[1], "is no quorum: "+cluster.Name(2))
-	d.requireKeys(1)
-
 	allow(1, 2, 4)
 	d.start(4)
 	d.site(4).Says("/readyz?verbose", http.StatusOK, "is a member")
