@@ -49,6 +49,9 @@ func FromEnv(f *pflag.FlagSet) error {
 // flag on the command line.
 func (c *Config) NodeFromEnv(f *pflag.FlagSet) error {
 	return takeVariables(f, func(flag *pflag.Flag, value string) error {
+		if d, ok := flag.Value.(*discoverFlag); ok && flag.Changed && d.url == typed.Value(value) {
+			return nil
+		}
 		wasGiven, before := flag.Changed, c.normalized()
 		if err := setFlag(f, flag, value); err != nil || !wasGiven {
 			return err

@@ -30,6 +30,7 @@ func TestNodeRejectsVariableWithoutEffect(t *testing.T) {
 		{"", "PAXOSKV_NO_BOOTSTRAP= \r", "empty"},
 		{"--size 5", "PAXOSKV_SIZE=", "empty"},
 		{"--data-dir d1", "PAXOSKV_DATA_DIR=big", "conflicts with --data-dir"},
+		{"--discover dns://a@h", "PAXOSKV_DISCOVER=dns://a@other", "conflicts with --discover"},
 		{"--standby", "PAXOSKV_STANDBY=no", "conflicts with --standby"},
 		{"--allow a@h", "PAXOSKV_ALLOW=a@h,b@h", "conflicts with --allow"},
 		{"--allow a@h,b@h", "PAXOSKV_ALLOW=a@h", "conflicts with --allow"},
@@ -67,6 +68,14 @@ func TestNodeAcceptsVariableThatAgreesOrCombines(t *testing.T) {
 		require.NoError(t, flags(&want).Parse(strings.Fields(test.equivalent)))
 		require.Equal(t, want, got, test)
 	}
+}
+
+// The resolver of such a URL has a function, so two equal ones are not deeply equal.
+func TestNodeAcceptsSameDNSServerInFlagAndVariable(t *testing.T) {
+	const url = "dns://127.0.0.1:53/a@h"
+	got, err := readNode(t, "--discover "+url, "PAXOSKV_DISCOVER="+url)
+	require.NoError(t, err)
+	require.NotNil(t, got.Discover)
 }
 
 func TestShippedStatefulSetKeepsQuotaFromVariable(t *testing.T) {

@@ -65,8 +65,8 @@ func (c *Config) EveryNode(f *pflag.FlagSet) {
 func (c *Config) OneNode(f *pflag.FlagSet) {
 	f.Func("join", "connect to these `NODE,...`, each NAME@HOST or NAME@HOST:PORT", c.setJoin)
 	f.Func("connect", "", c.setJoin)
-	f.Func("discover", "discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operating/discovery.md",
-		func(s string) (err error) { c.Discover, err = discover.Parse(typed.Value(s)); return err })
+	f.Var(&discoverFlag{to: &c.Discover}, "discover",
+		"discover nodes through DNS or EPMD, with a `URL` such as dns://node1@kv.example; see docs/operating/discovery.md")
 	f.BoolVar(&c.NoBootstrap, "no-bootstrap", false, "only join an existing cluster, and never bootstrap one")
 	f.BoolVar(&c.Standby, "standby", false, "copy the data already as a spare, and be ready only with it; use it for deploys with new names")
 	f.BoolVar(&c.NoSeat, "no-seat", false, "never become a member, and only serve requests through the members")
@@ -245,4 +245,21 @@ func (c *Config) portSetters() (byPort, byListen func(string) error) {
 		}
 	}
 	return setter(0), setter(1)
+}
+
+// discoverFlag is the value of --discover. It keeps the URL, because a Discoverer may contain
+// functions, and then cannot be compared.
+type discoverFlag struct {
+	to  *discover.Discoverer
+	url string
+}
+
+func (d *discoverFlag) String() string { return d.url }
+
+func (d *discoverFlag) Type() string { return "url" }
+
+func (d *discoverFlag) Set(url string) (err error) {
+	d.url = typed.Value(url)
+	*d.to, err = discover.Parse(d.url)
+	return err
 }
