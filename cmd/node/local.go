@@ -17,6 +17,7 @@ import (
 	"github.com/paxoskv/paxoskv/cmd/node/config"
 	"github.com/paxoskv/paxoskv/cmd/node/local"
 	"github.com/paxoskv/paxoskv/cmd/node/shell"
+	"github.com/paxoskv/paxoskv/internal/node/driver"
 )
 
 const localHelp = `Starts a cluster on this machine, with one process for each node, and opens a shell on it. The shell can also kill,
@@ -89,7 +90,7 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 			c.Env = cfg.OfLauncher(n).Env()
 			return c
 		},
-		StartTimeout: nodeStartTimeout(cfg), StopTimeout: 2 * time.Second,
+		StartTimeout: nodeStartTimeout(cfg), StopTimeout: nodeStopTimeout(cfg), IsPersistent: cfg.DataDir != "",
 	})
 	if err != nil {
 		return err
@@ -102,6 +103,16 @@ func serveLocal(ctx context.Context, cfg config.Config, log nodeLog) (err error)
 		fmt.Fprintln(log, statusPageNotice(cfg))
 	}
 	return s.runShell(ctx, &shell.Shell{Prompt: cfg.NameOf(1) + "> ", Greeting: greeting(cfg) + "\n" + statusPageNotice(cfg), Logs: log.lines})
+}
+
+// nodeStopTimeout returns how long a node may take to stop. A persistent one gets the time to
+// finish its handover, and to report whether its data is on the disk.
+func nodeStopTimeout(cfg config.Config) time.Duration {
+	const exitTimeout = 2 * time.Second
+	if cfg.DataDir != "" {
+		return driver.DefaultHandoverTimeout + stopTimeout + exitTimeout
+	}
+	return exitTimeout
 }
 
 // nodeStartTimeout returns how long a node may take to start. A persistent one loads its data.
