@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/caddyserver/certmagic v0.25.6
 	github.com/ergo-services/ergo v1.999.224
-	github.com/paxoskv/paxoskv v0.0.0-20270104040214-e6caa21abca5
+	github.com/paxoskv/paxoskv v0.0.0-20270109201213-28b538fff2d7
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/zap v1.28.0
 )

@@ -6,7 +6,7 @@ require (
 	github.com/ergo-services/ergo v1.999.224
 	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/google/uuid v1.6.0
-	github.com/paxoskv/paxoskv v0.0.0-20270104040214-e6caa21abca5
+	github.com/paxoskv/paxoskv v0.0.0-20270109201213-28b538fff2d7
 	github.com/robfig/cron/v3 v3.0.1
 	github.com/stretchr/testify v1.12.1
 )
