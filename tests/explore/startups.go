@@ -60,6 +60,8 @@ func StartupRuns() []*StartupRun {
 			First: mounted, Modes: map[string]string{"a": "d", "b": "d", "c": "d", "x": "d", "y": "d"}},
 		{Name: "memory-to-disks", What: "in-memory members restart one at a time, with or without a directory", MinStates: 10,
 			First: volatile, OneAtATime: true, Modes: map[string]string{"a": "dm", "b": "dm", "c": "dm"}},
+		{Name: "disks-beside-spare", What: "an in-memory spare takes the seats of members that restart with directories", MinStates: 10,
+			First: volatile, OneAtATime: true, Modes: map[string]string{"a": "d", "b": "d", "c": "d", "x": "m"}},
 	}
 }
 

@@ -60,7 +60,22 @@ func (f *fleet) checkSuccessor(before, c *paxos.Config) string {
 }
 
 // check returns a violation of the state, or "". It changes the state.
-func (f *fleet) check() string { return cmp.Or(f.violation, f.checkFirstKey(), f.checkWrites()) }
+func (f *fleet) check() string {
+	return cmp.Or(f.violation, f.checkIdleDisks(), f.checkFirstKey(), f.checkWrites())
+}
+
+// checkIdleDisks checks that no member stays in memory while as many persistent nodes run as the
+// cluster has seats.
+func (f *fleet) checkIdleDisks() string {
+	persistent := slices.DeleteFunc(slices.Clone(f.All()), func(n *fleetNode) bool { return n.directory == nil })
+	if f.run.First != volatile || len(persistent) < 3 {
+		return ""
+	}
+	if latest := f.latest(f.clusters[0]); f.countPersistent(latest.Members()) < latest.Size {
+		return "a member stays in memory beside a persistent spare"
+	}
+	return ""
+}
 
 // checkFirstKey checks that the first cluster has its key, and returns it while a quorum of its
 // members runs. A rolling restart must leave all seats filled.
@@ -70,7 +85,7 @@ func (f *fleet) checkFirstKey() string {
 	}
 	latest := f.latest(f.clusters[0])
 	members := slices.DeleteFunc(slices.Clone(f.All()), func(n *fleetNode) bool { return !latest.Has(n.Member.Self()) })
-	if f.run.OneAtATime && len(members) < len(f.All()) {
+	if f.run.OneAtATime && len(f.All()) == len(f.hosts) && len(members) < latest.Size {
 		return "a restarted member has not regained its seat"
 	}
 	if len(members) < latest.Quorum() || !slices.ContainsFunc(members, func(n *fleetNode) bool { return n.Member.Quorum() }) {

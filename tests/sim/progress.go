@@ -112,6 +112,9 @@ func (w *world) pendingWork() reason {
 	if len(first.config.Vacated()) > 0 {
 		return func() string { return "a seat is still vacated in " + showConfig(first.config) }
 	}
+	if r := w.pendingMoveToDisk(); r != nil {
+		return r
+	}
 	if w.pending > 0 {
 		for _, c := range w.calls {
 			if c.outcome == open {

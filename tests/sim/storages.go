@@ -109,6 +109,22 @@ func (w *world) hasLostResetSources(c *paxos.Config) bool {
 	return len(slices.DeleteFunc(slices.Clone(c.Reset.Sources), isLost)) < c.Reset.Need
 }
 
+// pendingMoveToDisk requires that no member stays in memory beside a persistent spare, if the
+// persistent nodes are a quorum and nothing else keeps the seats from moving.
+func (w *world) pendingMoveToDisk() reason {
+	c := w.hosts[0].running.config
+	if !w.announcesStorage() || w.opt.timing().Replace == hour || c.Size == 1 {
+		return nil
+	}
+	persistent := slices.DeleteFunc(w.runningNodes(), func(l *incarnation) bool { return l.disk == nil })
+	isIdle := func(l *incarnation) bool { return !slices.Contains(paxos.Names(c.Members()), l.name) }
+	isInMemory := func(n paxos.NodeID) bool { return !w.witness.isPersistent(n) }
+	if len(persistent) >= c.Quorum() && slices.ContainsFunc(persistent, isIdle) && slices.ContainsFunc(c.Members(), isInMemory) {
+		return func() string { return "a member stays in memory in " + showConfig(c) }
+	}
+	return nil
+}
+
 // giveDirectories follows the doctor's advice for in-memory nodes beside persistent members: it
 // restarts those without a seat with a disk. It reports whether there were any.
 func (w *world) giveDirectories() (hasGiven bool) {

@@ -67,6 +67,30 @@ func TestInMemoryMemberRestartsOnTheWayToDisks(t *testing.T) {
 	l.requireKey("a")
 }
 
+func TestInMemoryMembersHandOverToQuorumOfPersistentSpares(t *testing.T) {
+	l := newDeployLab(t, "abc", "x", withPersistent("xyz"))
+	l.run(longAbsence)
+	require.Equal(t, "abc", l.members("x"), "one persistent spare makes no durable cluster")
+	l.up("yz", 99)
+	l.run(2 * longAbsence)
+	require.Equal(t, "xyz", l.members("x"))
+	l.requireKey("a")
+}
+
+func TestNoSeatMovesToDiskWhileAMemberMerges(t *testing.T) {
+	l := newDeployLab(t, "abc", "xyz", withPersistent("xyz"))
+	l.drop = is[paxos.MergeState]
+	l.run(3 * longAbsence)
+	require.Equal(t, "bcx", l.members("x"))
+}
+
+func TestPersistentSpareIsPreferredForTheSeatOfAnInMemoryMember(t *testing.T) {
+	l := newDeployLab(t, "abc", "xy", withPersistent("y"))
+	l.Stop("a")
+	l.run(longAbsence)
+	require.Equal(t, "bcy", l.members("c"))
+}
+
 func TestRecoveryGivesNoPersistentSeatToInMemoryNode(t *testing.T) {
 	l := newDeployLab(t, "ab", "", withPersistent("ab"))
 	l.restartAs("b", false)

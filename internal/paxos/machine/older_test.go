@@ -56,7 +56,7 @@ func TestDisconnectedNodeOfOlderClusterCountsOnlyIfItIsASeed(t *testing.T) {
 	require.True(t, l.request("x", newPut).Mine)
 }
 
-// All members of an in-memory cluster restart, and bootstrap before their spare has reconnected.
+// All members of an in-memory cluster stop, and two bootstrap before their spare has reconnected.
 func TestSpareOfEndedClusterBlocksNoWrite(t *testing.T) {
 	l := running(t, 3, "a", "b", "c")
 	l.start("x", 1, 3)
@@ -65,10 +65,10 @@ func TestSpareOfEndedClusterBlocksNoWrite(t *testing.T) {
 	for _, name := range []string{"x", "a", "b", "c"} {
 		l.Stop(name)
 	}
-	for _, name := range []string{"a", "b", "c"} {
+	for _, name := range []string{"a", "b"} {
 		l.start(name, 2, 3)
 	}
-	l.Run(1000)
+	l.Run(3000)
 	l.Join(spare)
 	l.Run(1000)
 	require.NotEmpty(t, l.Nodes["a"].Member.Foreign())

@@ -101,6 +101,26 @@ func (m *Member) mayRetakeSeat(n paxos.NodeID) bool {
 	})
 }
 
+// wantMoveToDisk returns the step with which an in-memory member gives its seat to a persistent
+// spare, once the persistent nodes are a quorum. Otherwise the data would stay in memory beside
+// idle disks, as when a spare takes the seat of a member that restarts with a directory. The step
+// waits until all members are available, and Timing.Replace lets holders confirm a new one.
+func (m *Member) wantMoveToDisk() (step, bool) {
+	if m.isPersistent() || !m.cfg.Has(m.self) || m.cfg.Size == 1 {
+		return step{}, false
+	}
+	isOnDisk := func(n paxos.NodeID) bool { return m.storageOf(n) == onDisk }
+	spares := slices.DeleteFunc(m.spares(), func(n paxos.NodeID) bool { return !isOnDisk(n) || m.awaitsRole(n) })
+	withoutDisk := slices.DeleteFunc(m.cfg.Members(), isOnDisk)
+	if len(spares) == 0 || len(spares)+len(m.cfg.Seats)-len(withoutDisk) < m.cfg.Quorum() {
+		return step{}, false
+	}
+	s := step{name: "move to " + spares[0].String(), kind: stepHandover, old: m.self, new: spares[0],
+		delay: m.timing.Replace, proposers: withoutDisk}
+	isUnavailable := func(n paxos.NodeID) bool { return !m.votes(n) || !m.isMerged(n) || m.isLeaving(n) }
+	return s, !slices.ContainsFunc(m.cfg.Members(), isUnavailable)
+}
+
 // founders returns those of the uninitialized nodes that may get the seats of a new cluster. If one
 // of them is persistent, the cluster is.
 func (m *Member) founders(nodes []paxos.NodeID) []paxos.NodeID {

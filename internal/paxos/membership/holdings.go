@@ -90,8 +90,17 @@ func (m *Member) isCaughtUp(n paxos.NodeID) bool {
 	return h.CaughtUp == m.cfg.Epoch
 }
 
-// seatRank orders the candidates for a seat by how little they would have to merge, lowest first.
+// seatRank orders the candidates for a seat, lowest first: persistent ones before the others, and
+// then by how little they would have to merge.
 func (m *Member) seatRank(n paxos.NodeID) int {
+	const mergeRanks = 3
+	if m.storageOf(n) == onDisk {
+		return m.mergeRank(n)
+	}
+	return mergeRanks + m.mergeRank(n)
+}
+
+func (m *Member) mergeRank(n paxos.NodeID) int {
 	switch h, _ := m.holdingsOf(n); {
 	case h.Role != paxos.Standby:
 		return 2

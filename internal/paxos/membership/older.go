@@ -62,17 +62,18 @@ func (m *Member) FindOlderCluster(now int64) {
 	for _, name := range m.names {
 		p := m.peers[name]
 		c := &p.hello.Config
-		if precedes(c, m.cfg, now) && (p.connected || slices.Contains(m.seeds, name)) && !m.hasEnded(c) {
+		if precedes(c, m.cfg, now) && (p.connected || slices.Contains(m.seeds, name)) && !m.hasEnded(p) {
 			o.found, o.nodes = c, append(o.nodes, name)
 		}
 	}
 }
 
-// hasEnded reports whether all members of another cluster have restarted, and this node's cluster
-// is in-memory. Nothing is then left of the other cluster, although a spare still reports it.
-func (m *Member) hasEnded(c *paxos.Config) bool {
-	mayHaveState := func(n paxos.NodeID) bool { return !m.hasRestarted(n) }
-	return !m.hasPersistentMember() && !slices.ContainsFunc(c.Acceptors(), mayHaveState)
+// hasEnded reports whether a peer is a spare of another cluster that can never have a quorum again:
+// too many of its members have restarted, and this node's cluster is in-memory.
+func (m *Member) hasEnded(p *peer) bool {
+	c := &p.hello.Config
+	mayHaveState := slices.DeleteFunc(c.Acceptors(), m.hasRestarted)
+	return !m.hasPersistentMember() && !c.Has(p.id) && len(mayHaveState) < c.Quorum()
 }
 
 // onConfigChosen adopts a configuration, or takes it as the report of an older cluster.

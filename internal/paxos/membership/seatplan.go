@@ -34,7 +34,7 @@ const (
 	stepAdd
 	stepRestarted    // old has restarted without its state, as new
 	stepDisconnected // old is disconnected, and the spare new replaces it
-	stepHandover     // old is this node, which is leaving, and the spare new replaces it
+	stepHandover     // old is this node, which is leaving or in-memory, and the spare new replaces it
 	stepVacate       // old has failed, and its placeholder replaces it
 	stepRefill       // old is a placeholder, and the spare new replaces it
 	stepGrow
@@ -59,7 +59,7 @@ func (m *Member) want() (step, bool) {
 	}
 	for _, f := range []func() (step, bool){m.wantRecovery, m.wantRestarted, m.wantShrink, m.wantAdd,
 		m.wantHandover, m.wantSuccession, m.wantDisconnected, m.wantVacancy, m.wantRefill, m.wantGrow,
-		m.wantGrowFromOne, m.wantFinish} {
+		m.wantGrowFromOne, m.wantFinish, m.wantMoveToDisk} {
 		if s, ok := f(); ok {
 			return s, true
 		}
@@ -67,7 +67,7 @@ func (m *Member) want() (step, bool) {
 	return step{}, false
 }
 
-// seatCandidates returns the connected non-members that could become members, standbys first.
+// seatCandidates returns the connected non-members that could become members, the best first.
 func (m *Member) seatCandidates() []paxos.NodeID {
 	var w []paxos.NodeID
 	for _, n := range m.Nodes() {

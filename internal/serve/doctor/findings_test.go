@@ -102,6 +102,8 @@ var cases = map[string]struct {
 	}, []string{"critical: node1@h is waiting | bootstrap blocked | Start those nodes | !cookies"}},
 	"both kinds of members": {3, 3, func(f *doctor.Facts) { persistent(f, 2, 3) },
 		[]string{"warning: | both persistent and in-memory | node2@h and node3@h | --data-dir"}},
+	"a persistent spare of in-memory members": {4, 3, func(f *doctor.Facts) { node(f, 4).Report.Disk = true },
+		[]string{"warning: | all members | in-memory | node4@h has a data directory | --data-dir"}},
 	"an in-memory spare of persistent members": {4, 3, func(f *doctor.Facts) { persistent(f, 4); crowd(f, 4, "memory", true) }, nil},
 	"an in-memory standby of persistent members": {4, 3, func(f *doctor.Facts) { persistent(f, 4); node(f, 4).Report.Role = status.RoleStandby },
 		[]string{"warning: | standby node4@h | cannot replace | --data-dir"}},

@@ -34,10 +34,22 @@ func (c *cluster) withoutState() (members []string) {
 	return slices.Compact(members)
 }
 
-// checkStorage reports the in-memory members and standbys of a persistent cluster. The findings do
-// not delay a restart, which is their remedy.
+// checkIdleDisks reports the persistent spares of an in-memory cluster, whose operator may take its
+// keys for durable.
+func (d *diagnosis) checkIdleDisks(c *cluster) {
+	spares := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return !n.Report.Disk || n.Report.Role == status.RoleSeatless })
+	if c.quorum && !c.isPersistent() && len(spares) > 0 {
+		d.addLasting(Warning, "Start more nodes with --data-dir, which get the seats once they are a quorum, or restart each member with it",
+			"all members of cluster %s are in-memory, so a power failure loses its keys, although %s %s a data directory",
+			c.id, list(names(spares)), inflect(len(spares), "has", "have"))
+	}
+}
+
+// checkStorage reports the in-memory members and standbys of a persistent cluster, and the reverse.
+// The findings do not delay a restart, which is their remedy.
 func checkStorage(d *diagnosis) {
 	for _, c := range d.clusters {
+		d.checkIdleDisks(c)
 		var members []string
 		for _, n := range c.nodes {
 			switch r := n.Report; {
