@@ -12,7 +12,8 @@ import (
 
 // errNotEmptiable is returned for a bucket that was not declared emptiable.
 var errNotEmptiable = outcome{status: statusFailed, reason: "refused",
-	text: "the bucket is not emptiable: only a bucket that was started with --emptiable-bucket before its first use can be emptied"}
+	text: "the bucket is not emptiable: only a bucket that was started with --emptiable-bucket before its first use can be emptied, " +
+		"and not in a cluster that has met an older one"}
 
 // errEmptyIndeterminate is returned if it is unknown whether the bucket was emptied.
 var errEmptyIndeterminate = indeterminate(

@@ -92,8 +92,8 @@ var outcomes = withReasons(map[etf.Atom]outcome{
 	"unknown_bucket": {status: statusFailed, text: "the node has no bucket of that name: " + bucketAdvice},
 	"never_free":     {status: statusFailed, text: "cannot lock the key: it has a permanent or mutable value, so it is never free; use another key"},
 	"too_large":      {status: statusFailed, text: "the request exceeds a size limit: see docs/reference/limits.md"},
-	"refused": {status: statusFailed, text: "the cluster rejected the change: it must keep a quorum, and removes a member only after that node has stopped; " +
-		"\"" + progname.Name + " members\" lists the members"},
+	"refused": {status: statusFailed, text: "the cluster refused the change: it accepts no writes if it has met an older cluster, " +
+		"and no resize that would cost its quorum; \"" + progname.Name + " doctor\" shows its state"},
 	"full": {status: statusFull, text: "the cluster is full, and has refused the write: delete keys or add capacity; " +
 		"\"" + progname.Name + " doctor\" names the limit, and \"" + progname.Name + " usage\" the largest data"},
 	"damaged":     {status: statusDamaged, text: "damaged: no reachable node has an intact copy of the value; see docs/operating/disk-failure.md"},

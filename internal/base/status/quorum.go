@@ -13,8 +13,8 @@ const Unite = "To keep the keys, match the nodes' cookies, certificates and --al
 // AdviceForUnaccounted is the advice for a node whose bootstrap is blocked by peers that have not
 // replied.
 const AdviceForUnaccounted = "Start those nodes, or repair the network to them. If they do not exist, remove them from --join or " +
-	"--discover (paxoskv.Join, paxoskv.Discover). To bootstrap an empty cluster without them, start once with --ignore-refusals " +
-	"(paxoskv.IgnoreRefusals)"
+	"--discover (paxoskv.Join, paxoskv.Discover), or number your nodes from 1. To bootstrap an empty cluster without them, " +
+	"start all waiting nodes once with --ignore-refusals (paxoskv.IgnoreRefusals)"
 
 // AdviceForMixedFounders is the advice if a bootstrap would need both persistent and in-memory
 // nodes.

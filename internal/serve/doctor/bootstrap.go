@@ -90,7 +90,8 @@ func checkOlderSeeds(d *diagnosis) {
 		}
 		slices.SortFunc(seeds, Compare)
 		d.addLasting(Critical, "Usually the older cluster is the one to keep; see docs/operating/split-cluster.md. "+
-			"If it is unrelated or permanently gone, remove its nodes from --join or --discover, and do a rolling restart",
+			"If it has ended or was salvaged, restart its nodes without their state. "+
+			"If they are unrelated or permanently gone, remove them from --join or --discover, and do a rolling restart",
 			"%s %s not ready and %s writes, having found an older cluster on %s", list(unready), inflect(len(unready), "is", "are"),
 			inflect(len(unready), "refuses", "refuse"), list(slices.Compact(seeds)))
 	}

@@ -18,7 +18,8 @@ func checkClusterIDs(d *diagnosis) {
 		parts = append(parts, fmt.Sprintf("%s with %s (epoch %d, %s)", c.id, list(names(c.nodes)),
 			c.latest.Epoch, plural(int(c.maxRecords()), "record")))
 	}
-	d.add(Critical, "Clusters never combine. Choose the one to keep, and copy out the keys that only the other has, because they will be lost. Then "+
+	d.add(Critical, "Clusters never combine. If members have started without their volumes, back up their keys, and restart them with their "+
+		"directories. Otherwise choose the one to keep, and copy out the keys that only the other has, because they will be lost. Then "+
 		"stop the nodes of the other, and start them with empty directories, joined to the one that you keep; see docs/operating/split-cluster.md",
 		"there are %d independent clusters: %s", len(d.clusters), strings.Join(parts, "; "))
 }
