@@ -16,4 +16,6 @@ var (
 	// BrokenPipe means that a write failed because the other end of the connection or pipe is
 	// closed.
 	BrokenPipe = Class{syscall.EPIPE}
+	// TooManyFiles means that the process or the system has no free descriptor.
+	TooManyFiles = Class{syscall.EMFILE, syscall.ENFILE}
 )

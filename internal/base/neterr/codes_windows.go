@@ -18,4 +18,6 @@ var (
 	// BrokenPipe means that a write failed because the other end of the connection or pipe is
 	// closed.
 	BrokenPipe = Class{windows.WSAESHUTDOWN, windows.ERROR_BROKEN_PIPE, windows.ERROR_NO_DATA}
+	// TooManyFiles means that the process or the system has no free descriptor.
+	TooManyFiles = Class{windows.WSAEMFILE, windows.ERROR_TOO_MANY_OPEN_FILES}
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"syscall"
 
+	"github.com/paxoskv/paxoskv/internal/base/neterr"
 	"github.com/paxoskv/paxoskv/internal/base/typed"
 )
 
@@ -35,7 +35,7 @@ func (f *File) Read() (string, error) {
 	if err == nil {
 		text, err = f.readRegular(info)
 	}
-	if (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && f.isUnchanged(info) {
+	if neterr.TooManyFiles.Matches(err) && f.isUnchanged(info) {
 		return f.text, nil // otherwise a flood of connections could revoke all access
 	}
 	if err != nil {
