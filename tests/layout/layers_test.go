@@ -32,7 +32,7 @@ var layers = slices.Concat(
 	within("internal/paxos", "observer", "lockqueue", "confirm", "watch", "machine", "membership",
 		"transfer", "proposer", "acceptor", "ties", "capacity", "."),
 	[]string{"discover", "dist", "pauseuntil"},
-	within("internal/base", "containers", "cookie", "mtls", "neterr", "sleep", "progname", "reload", "typed",
+	within("internal/base", "containers", "cookie", "mtls", "reload", "neterr", "sleep", "progname", "typed",
 		"status", "ergoext"),
 	[]string{"term"},
 	within("internal/base", "termfmt"),
