@@ -34,7 +34,7 @@ func TestCloseHandsOverToSpares(t *testing.T) {
 	}
 	start := func(i int) (err error) {
 		stores[i], err = paxoskv.Start(ctx, name(i), paxoskv.InMemory(), paxoskv.Cookie("secret"), paxoskv.NoEPMD(),
-			paxoskv.Listen(fmt.Sprintf("127.0.0.1:%d", free[i])), paxoskv.Join(all...))
+			paxoskv.Listen(fmt.Sprintf("127.0.0.1:%d", free[i])), paxoskv.Join(all[:max(i, 3)]...))
 		return err
 	}
 	stop := func(i int) error { return stores[i].Close() }
@@ -42,7 +42,7 @@ func TestCloseHandsOverToSpares(t *testing.T) {
 	together(0, 3, start)
 	first, err := stores[0].Put(ctx, "k", 1)
 	require.NoError(t, err)
-	for i := 3; i < 6; i++ { // one at a time, or they could bootstrap a cluster of their own
+	for i := 3; i < 6; i++ {
 		require.NoError(t, start(i))
 		defer stop(i)
 	}

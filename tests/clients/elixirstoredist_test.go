@@ -56,7 +56,7 @@ func TestElixirStoreFollowsDistributionSettings(t *testing.T) {
 	// DIR is the working directory, PORT is a free port, and EPMD is that of an EPMD.
 	cases := []struct{ name, flags, options, want string }{
 		{"IPv6", v6, private, works},
-		{"IPv6, named", v6, named + `, join: [:"store@::1", :"other@::1"]`, works},
+		{"IPv6, named", v6, named + `, join: [:"store@::1", :"other@::1"], args: ~w(--ignore-refusals)`, works},
 		{"IPv6, not distributed", "-proto_dist inet6_tcp", private, works},
 		{"IPv6, store on IPv4", v6, `name: "store@127.0.0.1", in_memory: true`, "without an IPv6 address"},
 		{"IPv4, store on IPv6", v4, `name: "store@::1", in_memory: true`, "-proto_dist inet6_tcp"},
