@@ -14,7 +14,7 @@ import (
 	"github.com/paxoskv/paxoskv/tests/support/release"
 )
 
-// The releases with fixtures, oldest first. tests/support/release/testdata/README.md has the data.
+// The releases with fixtures, oldest first. docs/internals/fixtures.md has the data.
 var (
 	withBackups     = []string{"0.2", "0.3", "0.4", "0.5", "0.6", "0.7"}
 	withDirectories = withBackups[2:]

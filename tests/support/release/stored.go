@@ -15,7 +15,7 @@ import (
 )
 
 // Directories unpacks the data directories of a fixture, such as "cluster-0.4", and returns their
-// parent, for cluster.Setup.Disk. testdata/README.md describes the fixtures.
+// parent, for cluster.Setup.Disk. docs/internals/fixtures.md describes the fixtures.
 func Directories(t testing.TB, fixture string) (parent string) {
 	t.Helper()
 	parent = t.TempDir()
