@@ -42,7 +42,7 @@ var vacancies = []fault{
 		own("TestPassBeforeVacatingFollowsTheFailureOnEveryMember"), "the entry has one copy"},
 	{"a recovery that removes a survivor",
 		one("configround.go", "return !m.isRecoveryBarred", "return true"),
-		own("TestRecoveryRemovesNoSurvivor"), "the entry is lost"},
+		own("TestRecoveryRemovesNoSurvivor"), "a survivor has lost its seat"},
 	{"a seat vacated although there is room",
 		one("vacancy.go", "blocksCollections := m.isBurdened()", "blocksCollections := staysDown || m.isBurdened()"),
 		seeds("vacancies"), "a seat vacated without need"},

@@ -74,9 +74,11 @@ func TestMajorityWithEmptyDirectoriesWaitsForOperator(t *testing.T) {
 	for _, number := range []int{2, 3} {
 		require.NoError(t, os.RemoveAll(c.Disk(number)))
 		require.NoError(t, os.Rename(filepath.Join(unmounted, cluster.Name(number)), c.Disk(number)))
-		s[number-1] = c.StartShell(number)
 	}
+	s[1] = c.StartShell(2)
 	s[0].Expect("get balance", "{ok,100}")
+	s[0].Expect("put order 7", "{ok,7}") // node 1 is in the only quorum, so its salvage has this key
+	s[2] = c.StartShell(3)
 
 	startWithEmptyMajority()
 	killAll(s...)
@@ -88,7 +90,7 @@ func TestMajorityWithEmptyDirectoriesWaitsForOperator(t *testing.T) {
 	}
 	s = cluster.StartShells(t, c, 1, 2, 3)
 	cluster.OnFirst(t, c, 0, backup, "restore")
-	s[2].Expect("get balance", "{ok,100}")
+	s[2].Expect("get order", "{ok,7}")
 }
 
 func TestMemberWithoutDirectoryDoesNotRegainItsSeat(t *testing.T) {

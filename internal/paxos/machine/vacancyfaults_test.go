@@ -224,7 +224,7 @@ func TestRecoveryRemovesNoSurvivor(t *testing.T) {
 			l.up("abc" + spare)
 			l.await("the survivors wait", func() bool { return len(l.Nodes["a"].Member.WithoutState()) > 0 })
 			l.Run(2 * paxos.DefaultTiming.Replace)
-			require.EqualValues(t, 1, l.config().Epoch)
+			require.EqualValues(t, 1, l.config().Epoch, "a survivor has lost its seat")
 			require.True(t, l.Nodes["d"].Acceptor.Entry("acknowledged").Live(), "the entry is lost")
 		})
 	}
