@@ -25,7 +25,7 @@ import (
 //
 // Keys and values need a token on every address: see [HTTPToken]. An address that other machines
 // can reach requires [HTTPCertificate], [TLS] or [Plaintext]. With TLS, the server accepts the same
-// certificates as the nodes accept from each other, also in place of a read token, and also TLS
+// certificates as the nodes accept from each other, also instead of a read token, and also TLS
 // 1.2. A loopback address is encrypted only with HTTPCertificate.
 func HTTP(addr string) StartOption { return startOption(func(o *startOptions) { o.node.HTTP = addr }) }
 

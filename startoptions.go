@@ -105,8 +105,8 @@ func IgnoreRefusals() StartOption {
 
 // NoBootstrap lets the node only join an existing cluster: it neither proposes nor votes for a new,
 // empty one. Set it on nodes that you add to a cluster, if they join or discover fewer than a
-// quorum of its members. Start then waits until the node has reached a member.
-// The option takes precedence over IgnoreRefusals.
+// quorum of its members. Start then waits until the node has reached a member. The option takes
+// precedence over IgnoreRefusals.
 //
 // A node whose data directory belongs to a cluster restarts as usual. If all members lose their
 // state, the nodes with this option do not help to bootstrap an empty cluster.
@@ -168,8 +168,8 @@ func TLS(c *tls.Config) StartOption {
 }
 
 // Plaintext lets the node listen beyond loopback without TLS, for other nodes and for [HTTP].
-// Whoever can read that network can then read all keys, values and access tokens, and whoever can
-// write to it can change them. Use it only on a network that is private or encrypted.
+// An attacker on that network can then read and change all keys, values and access tokens. Use it
+// only on a network that is private or encrypted.
 func Plaintext() StartOption {
 	return startOption(func(o *startOptions) { o.node.Plaintext = true })
 }

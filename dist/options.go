@@ -45,8 +45,8 @@ type Options struct {
 	// its node name, or for ServerName if that is set. Callbacks may select certificates and CAs
 	// and add checks, but cannot weaken verification. LoadTLS builds a configuration from files.
 	TLS *tls.Config
-	// Plaintext lets the node listen beyond loopback without TLS. Whoever can read that network can
-	// then read all messages, and whoever can write to it can take over a connection.
+	// Plaintext lets the node listen beyond loopback without TLS. An attacker on that network can
+	// then read all messages, and take over a connection.
 	Plaintext bool
 	// AllowNodes lists the node names that may connect. Without it and AllowFile, any node with the
 	// cookie may. "db*@host" matches every name on host that starts with db.
