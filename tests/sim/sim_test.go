@@ -100,7 +100,7 @@ func TestRange(t *testing.T) {
 	parts.Long(t)
 	for p, seeds := range map[Profile]uint64{Main: 1000, Rounds: 6000, Churn: 1500, Fast: 3000, Seats: 2500, Merges: 4000,
 		Names: 600, Conditional: 150, Disk: 2000, Recovery: 1500, Pairs: 1500, Watches: 600, Owners: 600, Holders: 600, Rollbacks: 600, Tokens: 1000,
-		Swaps: 1000, Renewals: 300, Locks: 300, Deploys: 300, Successions: 200, Wide: 400, Downgrades: 200, Surveys: 600,
+		Swaps: 1000, Renewals: 300, Locks: 300, Deploys: 300, Successions: 200, Wide: 400, Downgrades: 200, Surveys: 800,
 		Repairs: 2000, OneDisk: 400, Evictions: 2000, Damage: 1000, Fills: 1000, Vacancies: 200} {
 		t.Run(string(p), func(t *testing.T) {
 			first, count := parts.CurrentSample(t).Seeds(seeds, rangeShares)
