@@ -179,7 +179,7 @@ var spareCopies = []fault{
 		seeds("onedisk"), "one lost disk loses a key"},
 	{"a recovery that does not wait for a former member",
 		one("retention.go", "return m.repairs() && slices", "return false && slices"),
-		seeds("onedisk"), "one lost disk loses a key"},
+		own("TestRebootstrapWaitsForMergeFromFormerMember"), "the cluster has bootstrapped again"},
 	{"a source that lost its seat in an earlier epoch",
 		one("plan.go", "s.Done+1 == c.MergeEpoch(p.Self)", "true"),
 		search("pass-replace-2"), anyViolation},

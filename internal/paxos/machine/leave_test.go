@@ -19,6 +19,8 @@ type deployLab struct {
 	released, persistent string
 	// drop selects messages that are lost.
 	drop func(paxos.Envelope) bool
+	// further are the capabilities of the other nodes, besides paxos.CapLeave and paxos.CapSpace.
+	further []paxos.Capability
 }
 
 // newDeployLab starts a cluster of members that store a key, and then the spares.
@@ -57,7 +59,7 @@ func (l *deployLab) run(ms int64) {
 				incarnation, _ := n.Member.NeedsCapabilities(peer.Name())
 				var names []paxos.Capability
 				if !strings.Contains(l.released, peer.Name()) {
-					names = append(names, paxos.CapLeave, paxos.CapSpace)
+					names = append(slices.Clone(l.further), paxos.CapLeave, paxos.CapSpace)
 				}
 				l.Input(n, func(out *paxos.Output) { n.SetCapabilities(l.Now, peer.Name(), incarnation, names, out) })
 			}

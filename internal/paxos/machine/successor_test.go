@@ -99,3 +99,22 @@ func TestLeaveDoesNotWaitForTheDisk(t *testing.T) {
 	l.DeliverAll()
 	require.Equal(t, []string{"a"}, l.Nodes["b"].Member.Unavailable(), "the Leave has not arrived")
 }
+
+// The spare x has replaced c and is still merging when b loses its state. Then c returns.
+func TestRebootstrapWaitsForMergeFromFormerMember(t *testing.T) {
+	l := newDeployLab(t, "abc", "x", func(l *deployLab) { l.further = []paxos.Capability{paxos.CapRepair} })
+	l.drop = func(e paxos.Envelope) bool { return is[paxos.Summary](e) && e.To.Name == "x" }
+	former := l.Nodes["c"]
+	l.Stop("c")
+	l.run(longAbsence)
+	require.Equal(t, "abx", l.members("a"))
+
+	l.Stop("b")
+	l.Join(former)
+	l.up("b", 99)
+	l.run(3 * paxos.DefaultTiming.Recover)
+	require.Zero(t, l.Nodes["a"].Member.Config().Former, "the cluster has bootstrapped again")
+	l.drop = func(paxos.Envelope) bool { return false }
+	l.run(longAbsence)
+	l.requireKey("a")
+}
