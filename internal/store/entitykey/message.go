@@ -111,10 +111,16 @@ var hasMessageTag, _ = term.Prefix(AllMessages()) // the prefix is valid
 func IsMessageKey(key []byte) bool { return hasMessageTag(string(key)) }
 
 // ParseMessageKey parses an encoded key, and reports whether it is that of a message.
-func ParseMessageKey(key term.Raw) (Ticket, bool) {
+func ParseMessageKey(key term.Raw) (Ticket, bool) { return parseTicketKey(key, messageTag) }
+
+// parseTicketKey parses an encoded key that has a tag, and then the parts of a ticket.
+func parseTicketKey(key term.Raw, tag etf.Atom) (Ticket, bool) {
 	parts, _ := decode(key).(etf.Tuple)
-	if len(parts) != 4 || parts[0] != etf.Term(messageTag) {
+	if len(parts) != 4 || parts[0] != etf.Term(tag) {
 		return Ticket{}, false
+	}
+	if tag == timerTag {
+		parts[2], parts[3] = parts[3], parts[2] // that index sorts by entity
 	}
 	kind, isAtom := parts[1].(etf.Atom)
 	encoded, _ := parts[2].([]byte)
