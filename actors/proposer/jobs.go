@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/serve/request"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // A job is the part of an admitted request that blocks. It sends the reply, and refunds what the
@@ -73,6 +74,19 @@ type serveFunc func(context.Context) etf.Term
 // reserve admits a request of several steps on a key, and returns its job.
 func (c call) reserve(t request.Target, key any, serve serveFunc) (job, error) {
 	ctx, reservation, err := c.bucket.Reserve(context.Background(), key, 0)
+	if err != nil {
+		return nil, err
+	}
+	return c.newJob(ctx, t, reservation.End, serve), nil
+}
+
+// reserveKeys is reserve for a request on several keys.
+func (c call) reserveKeys(t request.Target, keys etf.List, serve serveFunc) (job, error) {
+	encoded, err := term.Encode(keys)
+	if err != nil {
+		return nil, err
+	}
+	ctx, reservation, err := c.bucket.Reserve(context.Background(), noKey, len(encoded))
 	if err != nil {
 		return nil, err
 	}

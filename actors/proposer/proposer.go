@@ -158,6 +158,10 @@ func (st *state) admit(c call, r request.ToProposer) (job, error) {
 		return c.reserve(r.Target, noKey, func(ctx context.Context) etf.Term {
 			return r.Reply(b.Store().Driver.Clocks.Bounds(ctx))
 		})
+	case request.Revs:
+		return c.reserveKeys(r.Target, r.Keys, func(ctx context.Context) etf.Term {
+			return r.Reply(bucket.Revs(ctx, b, r.Keys))
+		})
 	case request.Config:
 		return admitConfig(c, r)
 	case request.Lock:

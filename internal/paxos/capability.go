@@ -85,6 +85,8 @@ const (
 	CapDamage Capability = "damage"
 	// CapVacate is the messages VacancyRequest, Dispensable and Forecast. It implies CapRepair.
 	CapVacate Capability = "vacate"
+	// CapRevs is the gen_server request revs.
+	CapRevs Capability = "revs"
 )
 
 // supported lists the capabilities of this version.
@@ -115,6 +117,7 @@ var supported = []Capability{
 	CapRestore,
 	CapDamage,
 	CapVacate,
+	CapRevs,
 }
 
 // Supported returns the capabilities of this version.

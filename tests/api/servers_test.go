@@ -26,7 +26,7 @@ var coveredBy = map[string]string{
 // notForActors lists the request types that only nodes and tools send.
 var notForActors = []string{"NotifyStop", "StopStatus",
 	"Generation", "BallotClock", // the Erlang client's retries on another node
-	"QuorumTime", "WatchAbsence", // the alarms and messages of its entities
+	"QuorumTime", "WatchAbsence", "Revs", // the alarms, messages and replies of its entities
 	"Config",                                                      // the deprecated Config of the Erlang client; Go has Store.Config
 	"Buckets", "DeclareEmptiable", "RaiseTokens", "PromiseTokens", // backup and restore
 	"BackupPage", "PauseCommits", "ResumeCommits", // backup

@@ -56,6 +56,7 @@ var requests = []signature{
 	row("get", "Key", parseRead(ValueField), reading+" no_value"),
 	row("pid", "Key", parseRead(PIDField), reading),
 	row("node", "Key", parseRead(NodeField), reading),
+	row("revs", "Keys", parseRevs, common).needing(paxos.CapRevs),
 	row("time_left", "Key Rev", parseTimeLeft, common+" no_quorum"),
 	row("keys", "", parseKeys, common+" prefix sorted start_after page limit entries no_value since ties unstarted"),
 	row("info", "Key", parseInfo, common),

@@ -6,7 +6,6 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // Watch is {watch, Pid, Key}, {watch, Pid} for all keys of the bucket, or
@@ -45,12 +44,8 @@ const maxAbsenceKeys = 1024
 func parseWatchAbsence(t etf.Tuple) (any, error) {
 	if len(t) == 3 {
 		pid, isPID := t[1].(etf.Pid)
-		list := t[2]
-		if raw, isLong := list.(term.Raw); isLong {
-			list, _ = term.Open(raw, maxAbsenceKeys) // an error leaves no list
-		}
-		keys, isList := list.(etf.List)
-		if isPID && isList && len(keys) <= maxAbsenceKeys {
+		keys, isList := parseKeyList(t[2], maxAbsenceKeys)
+		if isPID && isList {
 			return WatchAbsence{pid, keys}, nil
 		}
 	}

@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 
+	"github.com/ergo-services/ergo/etf"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -45,6 +46,31 @@ func Absent(ctx context.Context, b *Bucket, keys []paxos.Key) (positions []int) 
 		}
 	}
 	return positions
+}
+
+// MaxRevs is the highest number of keys for Revs.
+const MaxRevs = maxStepWithoutValues
+
+// Revs returns the rev that each key had at some moment during the call, or zero if it had no
+// entry. It transfers no long value, and a lost value has its rev too.
+func Revs(ctx context.Context, b *Bucket, keys []etf.Term) (_ []paxos.Rev, err error) {
+	r := reading{keys: make([]paxos.Key, len(keys)), withoutValues: true}
+	for i, key := range keys {
+		r.keys[i], err = b.Key(key)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := r.complete(ctx, b); err != nil {
+		return nil, err
+	}
+	revs := make([]paxos.Rev, len(keys))
+	for i, result := range r.results {
+		if result.Kind == paxos.Found {
+			revs[i] = result.Entry.Rev
+		}
+	}
+	return revs, nil
 }
 
 // entries decides the keys, and returns their live entries. The event of one whose value is needed
