@@ -217,29 +217,6 @@ func TestEffectsOfHandlerWaitForEarlierSaves(t *testing.T) {
 	}
 }
 
-func TestConfirmedReplyIsNeverStale(t *testing.T) {
-	t.Parallel()
-	for _, batch := range []bool{false, true} {
-		n := newNotes(t)
-		n.kind.Batch = batch
-		n.startCluster()
-		for _, call := range []func(script) error{n.do, n.look} {
-			for _, result := range []error{nil, errSoldOut} {
-				confirm := func(_ *note, c *entity.Context) error { c.Confirm(); return result }
-				require.NoError(t, n.do(writeNote("stale", time.Time{})))
-				before := n.storedEntry("a").Rev
-				require.Equal(t, result, call(confirm))
-				require.Equal(t, before, n.storedEntry("a").Rev)
-
-				n.replaceRecord(note{Text: "successor"})
-				require.Equal(t, "stale", n.text())
-				require.ErrorIs(t, call(confirm), paxoskv.ErrIndeterminate, "a confirmed reply is stale")
-				require.Equal(t, "successor", n.text())
-			}
-		}
-	}
-}
-
 func TestDetachedContextSendsRequestsAfterItsInstanceHasStopped(t *testing.T) {
 	t.Parallel()
 	b := startBatching(t, paxoskv.Limits{})

@@ -134,7 +134,7 @@ func (in *instance[S]) run(scope handlerenv.Scope, handle func(*Context) error) 
 			in.state, r.Err = nil, fmt.Errorf("panic: %v", value)
 			in.env.Logger().Error("handler panicked, and its changes are undone", "err", r.Err, "stack", string(debug.Stack()))
 		}
-		r.Stops, r.Confirms = c.stops && r.Err == nil, c.confirms
+		r.Stops = c.stops && r.Err == nil
 	}()
 	r.Err = in.load()
 	if r.Err == nil {
@@ -192,7 +192,7 @@ func (in *instance[S]) commit(c *Context, reply term.Raw) error {
 		return err
 	}
 	if c.deletes {
-		return c.afterSave(in.env.Erase(effects))
+		return in.env.Erase(effects)
 	}
 	encoded, err := statemerge.Elixir.Encode(in.state)
 	if err != nil {
@@ -205,9 +205,9 @@ func (in *instance[S]) commit(c *Context, reply term.Raw) error {
 	switch {
 	case alarm != nil || !bytes.Equal(encoded, in.saved):
 		in.saved = encoded
-		return c.afterSave(in.env.Commit(in.state, encoded, alarm, effects))
+		return in.env.Commit(in.state, encoded, alarm, effects)
 	case effects.HasMessages():
-		return c.afterSave(in.env.Commit(nil, nil, nil, effects))
+		return in.env.Commit(nil, nil, nil, effects)
 	}
 	return nil
 }

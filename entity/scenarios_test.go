@@ -192,7 +192,6 @@ func TestReadOnlyHandlerHasLatestState(t *testing.T) {
 		require.NoError(t, n.do(writeNote("saved", time.Time{})))
 		require.Error(t, n.do(func(s *note, _ *entity.Context) error { s.Text = "undone"; return errSoldOut }))
 		require.Equal(t, entity.Error("saved"), n.look(func(s *note, c *entity.Context) error {
-			c.Confirm()
 			return cmp.Or[error](c.Flush(), entity.Error(s.Text))
 		}))
 	})

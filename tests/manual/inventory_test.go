@@ -59,8 +59,7 @@ func (v *inventory) change(s *stock, c *entity.Context, by int) (int, error) {
 	return 0, v.supplier.Reorder(c, c.ID)
 }
 
-func (*inventory) count(s *stock, c *entity.Context, _ any) (int, error) {
-	c.Confirm()
+func (*inventory) count(s *stock, _ *entity.Context, _ any) (int, error) {
 	return s.Count, nil
 }
 

@@ -82,9 +82,6 @@ type Result struct {
 	IsRefusal bool
 	// Stops reports that the instance must exit.
 	Stops bool
-	// Confirms reports that the reply must wait until the store has shown that the state is
-	// current.
-	Confirms bool
 }
 
 // Request is a request for a typed entity. A delete has neither Payload nor Code.

@@ -62,8 +62,10 @@ func (in *Instance) take(waiting *queue) {
 			in.begunAt = in.lastUse
 		}
 		switch {
-		case a.Op == Start:
-			h.answer(a, in.startOutcome(a))
+		case a.Op == Start && a.ignoresPid:
+			h.answer(a, acknowledged)
+		case a.Op == Start: // the caller may call the pid next
+			in.reply(a, in.startOutcome())
 		case a.Op == Mail:
 			in.entity.mandate.onNotified(&a.Request)
 			h.answer(a, acknowledged)
@@ -80,10 +82,7 @@ func (in *Instance) take(waiting *queue) {
 
 var acknowledged = success(etf.Atom(succeeded))
 
-func (in *Instance) startOutcome(a *attempt) outcome {
-	if a.ignoresPid {
-		return acknowledged
-	}
+func (in *Instance) startOutcome() outcome {
 	if err := in.needProcess(); err != nil {
 		return outcome{verdict: startFailed, text: err.Error()}
 	}
@@ -207,6 +206,7 @@ func (in *Instance) settle() {
 	for a := range in.calls {
 		in.host.answer(a, outcome{verdict: indeterminate})
 	}
+	in.dropUnconfirmed()
 	if in.handling != nil {
 		in.host.count(in.handling, status.ResultFailed, time.Now())
 	}

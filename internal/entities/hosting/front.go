@@ -110,9 +110,9 @@ func (*front) HandleDirect(p *gen.ServerProcess, _ etf.Ref, message any) (any, g
 	return p.State.(*Host).instances(), gen.DirectStatusOK
 }
 
-// parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs}, {cast, Id, Message},
-// {once, Id, Request, Options}, {start, Id}, {delete, Id}, {delete, Id, Options}, {retry, Id} and
-// {retry, Id, Positions}.
+// parsePlain parses {call, Id, Request}, {call, Id, Request, TimeoutMs | Options},
+// {cast, Id, Message}, {once, Id, Request, Options}, {start, Id}, {delete, Id},
+// {delete, Id, Options}, {retry, Id} and {retry, Id, Positions}.
 func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	parts := elements(message, 4)
 	if len(parts) < 2 {
@@ -138,13 +138,36 @@ func parsePlain(message any) (r Request, deadline time.Time, ok bool) {
 	r.Payload = payload
 	switch {
 	case r.Op == Call && len(parts) == 4:
-		deadline, ok = parseDeadline(parts[3])
+		deadline, ok = r.parseCallOptions(parts[3])
 	case r.Op == Once && len(parts) == 4:
 		deadline, ok = r.parsePlainKey(parts[3])
 	case r.Op == Once, len(parts) != 3:
 		return r, deadline, false
 	}
 	return r, deadline, ok && err == nil
+}
+
+// parseCallOptions parses the timeout of a call, or a map with the optional keys timeout and stale.
+func (r *Request) parseCallOptions(options any) (deadline time.Time, ok bool) {
+	pairs, ok := pairsOf(options)
+	if !ok {
+		return parseDeadline(options)
+	}
+	deadline = time.Now().Add(DefaultTimeout)
+	for _, option := range pairs {
+		switch atom(option.Key) {
+		case "timeout":
+			deadline, ok = parseDeadline(option.Value)
+		case staleOption:
+			r.AcceptsStale, ok = option.Value.(bool)
+		default:
+			ok = false
+		}
+		if !ok {
+			break
+		}
+	}
+	return deadline, ok
 }
 
 // plainReply returns the reply to a request of parsePlain, in a form that reaches the caller as a

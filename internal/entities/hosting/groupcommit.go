@@ -54,9 +54,7 @@ type group struct {
 	// state is nil if no call has changed it.
 	state term.Raw
 	share
-	// confirms is set if a reply must be linearizable, for which a save suffices.
-	confirms bool
-	replies  []heldReply
+	replies []heldReply
 	// done is closed when the calls are answered.
 	done chan struct{}
 }
@@ -133,32 +131,29 @@ func (t *typedInstance) stage(state term.Raw, w fenced.Writes) bool {
 }
 
 // finishCall answers a call as soon as the state that its handler has left is saved.
-func (t *typedInstance) finishCall(r heldReply, confirms bool) {
+func (t *typedInstance) finishCall(r heldReply) {
 	state := t.staged
 	r.share = t.stagedShare
 	t.mayShare, t.staged, t.stagedShare = false, nil, share{}
-	if t.host.code.Batch && t.join(r, state, confirms) {
+	if t.host.code.Batch && t.join(r, state) {
 		return
-	}
-	if confirms {
-		t.confirm()
 	}
 	t.send(r)
 }
 
 // join adds a call to a group whose store operation has not begun. It returns false if the reply
 // has nothing to wait for.
-func (t *typedInstance) join(r heldReply, state term.Raw, confirms bool) bool {
+func (t *typedInstance) join(r heldReply, state term.Raw) bool {
 	t.host.mu.Lock()
 	defer t.host.unlock()
-	if len(t.groups) == 0 && state == nil && !confirms && r.share.writes.IsEmpty() {
+	if len(t.groups) == 0 && state == nil && r.share.writes.IsEmpty() {
 		return false
 	}
 	if len(t.groups) < 2 || !fitWithin(t.host.store.Driver.Limits(), t.groups[len(t.groups)-1].share, r.share) {
 		t.groups = append(t.groups, &group{done: make(chan struct{})})
 	}
 	g := t.groups[len(t.groups)-1]
-	g.replies, g.confirms = append(g.replies, r), g.confirms || confirms
+	g.replies = append(g.replies, r)
 	g.writes.Append(r.share.writes)
 	g.largestState = max(g.largestState, r.share.largestState)
 	if state != nil {
@@ -174,12 +169,8 @@ func (t *typedInstance) join(r heldReply, state term.Raw, confirms bool) bool {
 // commitGroups runs in its own goroutine, until no group is left.
 func (t *typedInstance) commitGroups(g *group) {
 	for ; g != nil; g = t.nextGroup() {
-		switch {
-		case t.isFenced():
-		case g.state != nil, !g.writes.IsEmpty():
+		if !t.isFenced() && (g.state != nil || !g.writes.IsEmpty()) {
 			t.saveGroup(g)
-		case g.confirms:
-			t.confirm()
 		}
 		for _, r := range g.replies {
 			t.send(r)
@@ -239,7 +230,7 @@ func (t *typedInstance) send(r heldReply) {
 	}
 	t.host.mu.Lock()
 	defer t.host.unlock()
-	t.host.answer(r.call, o)
+	t.reply(r.call, o)
 	if r.call.release() != nil {
 		t.wake()
 	}

@@ -60,6 +60,7 @@ type Instance struct {
 	// timers are stopped at the end of the instance.
 	timers []*time.Timer
 	delivery
+	confirmation
 	waker
 	alarmWait
 }
@@ -196,6 +197,7 @@ func (in *Instance) awaitGone(b *behavior) {
 func (in *Instance) awaitExit(b *behavior) {
 	h := in.host
 	in.awaitGone(b)
+	in.awaitConfirmed()
 	h.mu.Lock()
 	defer h.unlock()
 	in.onExit(b.reason)

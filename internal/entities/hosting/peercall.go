@@ -19,6 +19,8 @@ const (
 	traceOption = etf.Atom("trace")
 	// pidOption is false for a start whose sender ignores the pid.
 	pidOption = etf.Atom("pid")
+	// staleOption is true for a call with Request.AcceptsStale.
+	staleOption = etf.Atom("stale")
 	// refusalsOption is true for a keyed call with Request.acceptsRefusal.
 	refusalsOption = etf.Atom("refusals")
 )
@@ -32,6 +34,9 @@ func deliverCall(r *Request, cutoff time.Time, hasOptions bool) etf.Tuple {
 	}
 	if r.ignoresPid {
 		options[pidOption] = false
+	}
+	if r.AcceptsStale {
+		options[staleOption] = true
 	}
 	if r.Op == Once {
 		options[keyOption], options[untilOption], options[retentionOption] = []byte(r.Key.ID), r.Key.Until, r.Key.Retention
@@ -80,6 +85,8 @@ func (r *Request) parseOptions(options any) (ok bool) {
 			r.trace, _ = option.Value.([]byte)
 		case pidOption:
 			r.ignoresPid = option.Value == any(false)
+		case staleOption:
+			r.AcceptsStale = r.Op == Call && option.Value == any(true)
 		case refusalsOption:
 			r.acceptsRefusal = r.Op == Once && option.Value == any(true)
 		case fingerprintOption:

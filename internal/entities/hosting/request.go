@@ -7,6 +7,7 @@ import (
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/messages"
 	"github.com/paxoskv/paxoskv/internal/node/tracing"
 	"github.com/paxoskv/paxoskv/internal/paxos"
@@ -74,6 +75,8 @@ type Request struct {
 	// Force lets a Delete kill an instance that has acknowledged casts. DropsMessages makes it also
 	// delete the entity's pending messages.
 	Force, DropsMessages bool
+	// AcceptsStale lets the reply to a Call leave without a confirmation.
+	AcceptsStale bool
 	// Key belongs to Once, and position and ended to dueMessage.
 	Key      entitykey.CallKey
 	position entitykey.Position
@@ -133,6 +136,8 @@ func parseDeadline(timeout any) (deadline time.Time, ok bool) {
 type attempt struct {
 	Request
 	arrivedAt, deadline time.Time
+	// arrival orders the arrival among the confirmations of the record.
+	arrival fenced.Moment
 	// respond is called once, without the host's mutex. It does not block.
 	respond func(outcome)
 	// isLate is set if a call has waited for more than half of its timeout before its turn.

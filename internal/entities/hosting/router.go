@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
 )
 
 // routerMailboxSize is the number of messages that may wait for a router. Package dist buffers
@@ -83,19 +84,20 @@ func (h *Host) onReply(message etf.Term) {
 		return
 	}
 	var o outcome
+	answer := h.answer
 	if a.instance != nil {
-		o = a.instance.outcomeOf(parts[1])
+		o, answer = a.instance.outcomeOf(parts[1]), a.instance.reply
 	} else {
 		o = parseOutcome(parts[1])
 	}
 	h.mu.Lock()
 	defer h.unlock()
-	h.answer(a, o)
+	answer(a, o)
 }
 
 // accept passes an attempt to its entity, which starts if it belongs on this host.
 func (h *Host) accept(a *attempt) {
-	a.arrivedAt, a.fault = time.Now(), h.faultOf(&a.Request)
+	a.arrivedAt, a.arrival, a.fault = time.Now(), fenced.Now(), h.faultOf(&a.Request)
 	h.mu.Lock()
 	defer h.unlock()
 	h.lastArrival = a.arrivedAt

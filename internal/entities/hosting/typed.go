@@ -67,7 +67,7 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 		t.mayShare = t.host.code.Batch
 		r = t.call(a)
 		t.span.Store(nil)
-		t.finishCall(heldReply{call: a, reply: r.Reply, isRefusal: a.isRefusedBy(r), span: span}, r.Confirms)
+		t.finishCall(heldReply{call: a, reply: r.Reply, isRefusal: a.isRefusedBy(r), span: span})
 	}
 	return statusOf(r)
 }
@@ -135,11 +135,4 @@ func (t *typedInstance) Load(v any) error {
 		return t.loaded.codec.Load(unsaved, v)
 	}
 	return t.Instance.Load(v)
-}
-
-// confirm kills the instance unless the store shows that its saved state is the current one.
-func (t *typedInstance) confirm() {
-	if err := t.record.Confirm(); err != nil {
-		t.fence(fmt.Errorf("cannot confirm the state: %w", err))
-	}
 }

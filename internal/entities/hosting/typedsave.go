@@ -102,7 +102,7 @@ func (t *typedInstance) afterCommit(err error, w fenced.Writes) error {
 		t.refuseUncommitted(full) // a receipt would need room too
 	}
 	if !w.IsEmpty() && t.Flush(t.ctx) == nil {
-		t.confirm() // an aborted transaction may have changed the rev
+		t.confirmSince(fenced.Now()) // an aborted transaction may have changed the rev
 	}
 	t.host.stats.FailedSaves.Add(1)
 	return fmt.Errorf("cannot save the state: %w", err)
@@ -152,7 +152,6 @@ func (t *typedInstance) conclude(r handlerenv.Result) handlerenv.Result {
 	if a.Op == Once {
 		r.Reply = handlerenv.ReceiptReply(r.Reply)
 	}
-	r.Confirms = false // the commit replaces the read
 	if err := t.Commit(nil, nil, nil, handlerenv.Effects{Reply: r.Reply}); err != nil {
 		t.logFailedCall(a, err)
 		v := indeterminate

@@ -10,6 +10,7 @@ import (
 	"github.com/ergo-services/ergo/gen"
 
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -96,14 +97,12 @@ type typedActor struct {
 }
 
 func (a *typedActor) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, request etf.Term) (etf.Term, gen.ServerStatus) {
-	t := a.instance
+	t, arrival := a.instance, fenced.Now()
 	if err := t.Flush(t.ctx); err != nil {
 		return nil, err
 	}
 	r := t.handlers.HandleCall(t.scopeUntil(time.Time{}), directRequest(request))
-	if r.Confirms {
-		t.confirm()
-	}
+	t.confirmSince(arrival)
 	_ = p.SendReply(from, directReply(r)) // it fails only if the instance is fenced
 	if r.Stops {
 		return nil, gen.ServerStatusStop

@@ -20,6 +20,7 @@ func (t *typedInstance) work() {
 		}
 		if !continues(status) {
 			_ = t.Flush(t.ctx) // the callers get its error
+			t.awaitConfirmed()
 		}
 		if !t.keepsWorking(status) {
 			return

@@ -139,7 +139,6 @@ func (s *counter) fail(c *entity.Context, r Request) (Receipt, error) {
 
 func (s *counter) read(c *entity.Context, r Request) (Receipt, error) {
 	time.Sleep(r.Work)
-	c.Confirm()
 	receipt := s.receipt(c)
 	receipt.Numbers = s.Numbers
 	return receipt, nil

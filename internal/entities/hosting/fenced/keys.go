@@ -13,6 +13,7 @@ import (
 // keys is the part of the store that records use. Tests wrap it to lose replies.
 type keys interface {
 	get(ctx context.Context, key etf.Term) (bucket.Answer, error)
+	revs(ctx context.Context, keys []etf.Term) ([]paxos.Rev, error)
 	put(ctx context.Context, key, value etf.Term) (bucket.Answer, error)
 	// swap deletes the key if value is nil.
 	swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error)
@@ -26,6 +27,10 @@ type bucketKeys struct{ bucket *bucket.Bucket }
 
 func (k bucketKeys) get(ctx context.Context, key etf.Term) (bucket.Answer, error) {
 	return bucket.Read(ctx, k.bucket, bucket.Query{Key: key})
+}
+
+func (k bucketKeys) revs(ctx context.Context, keys []etf.Term) ([]paxos.Rev, error) {
+	return bucket.Revs(ctx, k.bucket, keys)
 }
 
 // put fails while the cluster refuses swaps, because the record could be neither saved nor

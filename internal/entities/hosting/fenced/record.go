@@ -30,6 +30,8 @@ type Record struct {
 
 	// savedMeta is a copy of saved.Meta that can be read during a store operation.
 	savedMeta atomic.Pointer[entitykey.Meta]
+	// current is the latest evidence that no successor has claimed the record, or nil.
+	current atomic.Pointer[evidence]
 
 	// mu is held during store operations, and protects the following fields.
 	mu sync.Mutex
@@ -53,8 +55,10 @@ func (r *Record) Meta() entitykey.Meta {
 // IsOlder reports whether a host with a lower version has saved the state.
 func (r *Record) IsOlder() bool { return r.Meta().Version < r.records.mandate.Version }
 
-func (r *Record) setSaved(rev paxos.Rev, c entitykey.Content) {
+// setSaved follows an operation that has begun at a moment, and has written or read the content.
+func (r *Record) setSaved(rev paxos.Rev, c entitykey.Content, begunAt Moment) {
 	r.rev, r.saved = rev, c
+	r.current.Store(&evidence{rev, begunAt})
 	if c.Meta != r.Meta() {
 		r.savedMeta.Store(new(c.Meta))
 	}
@@ -117,6 +121,7 @@ func (r *Record) releasedReplica() *paxos.Entry {
 // tryClaim returns the current entry with ErrChanged.
 func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) {
 	var a bucket.Answer
+	begunAt := Now()
 	if known == nil {
 		a, err = r.records.put(r.records.key(r.id), entitykey.Content{}.Value(r.records.mandate.Owner.Term()))
 		if IsFull(err) {
@@ -138,7 +143,7 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 	}
 	switch {
 	case err == nil:
-		r.setSaved(a.Rev, previous.Content)
+		r.setSaved(a.Rev, previous.Content, begunAt)
 		if r.records.mandate.Remember && !previous.IsWanted() { // a wanted entity has its hint
 			err = r.remember()
 		}
@@ -172,20 +177,6 @@ func (r *Record) Load() (term.Raw, error) {
 		return nil, err
 	}
 	return r.saved.State, nil
-}
-
-// Confirm returns nil if a linearizable read shows that nothing else has changed the record.
-func (r *Record) Confirm() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	a, err := r.records.get(r.records.key(r.id))
-	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged {
-		a.Rev, err = damaged.Entry.Rev, nil // the next save replaces the lost value
-	}
-	if err == nil && a.Rev != r.rev {
-		return status.ErrChanged
-	}
-	return err
 }
 
 // Precedes reports whether a rev of the record is later than all changes of this instance.
@@ -291,6 +282,7 @@ func (r *Record) discardAlarmHint(old entitykey.Alarm) {
 // swapContent repeats an indeterminate swap with the same rev. If the record then has this owner
 // and this content, the first swap has taken effect.
 func (r *Record) swapContent(next entitykey.Content) error {
+	begunAt := Now()
 	a, uncertain, err := r.swap(r.rev, next.Value(r.records.mandate.Owner.Term()))
 	if uncertain && errors.Is(err, status.ErrChanged) {
 		if r.isOwn(a.Value, next) {
@@ -299,7 +291,7 @@ func (r *Record) swapContent(next entitykey.Content) error {
 	}
 	switch {
 	case err == nil:
-		r.setSaved(a.Rev, next)
+		r.setSaved(a.Rev, next, begunAt)
 	case uncertain, !isRejection(err):
 		err = status.Indeterminate(err)
 	}

@@ -37,6 +37,13 @@ func (m *memoryKeys) get(_ context.Context, key etf.Term) (bucket.Answer, error)
 	return bucket.Answer{Entry: e}, nil
 }
 
+func (m *memoryKeys) revs(_ context.Context, keys []etf.Term) (revs []paxos.Rev, _ error) {
+	for _, key := range keys {
+		revs = append(revs, m.entries[term.Format(key)].Rev)
+	}
+	return revs, nil
+}
+
 func (m *memoryKeys) put(ctx context.Context, key, value etf.Term) (bucket.Answer, error) {
 	m.puts++
 	a, err := m.get(ctx, key)

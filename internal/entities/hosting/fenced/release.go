@@ -44,7 +44,7 @@ func (r *Record) Disown(to etf.Atom) {
 		if err != nil || current.Owner != r.records.mandate.Owner {
 			return err
 		}
-		r.setSaved(a.Rev, current.Content)
+		r.setSaved(a.Rev, current.Content, 0)
 		return r.replaceOwner(to, true)
 	})
 }

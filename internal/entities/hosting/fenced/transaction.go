@@ -70,6 +70,7 @@ func (r *Record) commitSteps(steps []bucket.Step) error {
 // adoptRev reads the rev that a commit has given the record. It cannot be that of a successor:
 // another host writes another owner, and this host fences an instance before the next claim.
 func (r *Record) adoptRev(written entitykey.Content) error {
+	begunAt := Now()
 	a, err := r.records.get(r.records.key(r.id))
 	if err == nil && !r.isOwn(a.Value, written) {
 		err = status.ErrChanged
@@ -77,6 +78,6 @@ func (r *Record) adoptRev(written entitykey.Content) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the record after the commit: %w", err)
 	}
-	r.setSaved(a.Rev, written)
+	r.setSaved(a.Rev, written, begunAt)
 	return nil
 }
