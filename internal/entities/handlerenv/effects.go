@@ -2,6 +2,7 @@ package handlerenv
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -24,6 +25,18 @@ type Effects struct {
 
 // HasMessages reports whether the handler posts or cancels a message.
 func (e *Effects) HasMessages() bool { return len(e.Posts)+len(e.Canceled) > 0 }
+
+// SetsTimer reports whether the handler of an entity posts a timer to that entity. Its commit must
+// then save the state, because the timers of a record without one are void.
+func (e *Effects) SetsTimer(kind etf.Term, id string) bool {
+	return slices.ContainsFunc(e.Posts, func(m entitykey.Message) bool { return m.IsTimerOf(kind, id) })
+}
+
+// WithoutTimers returns the effects of a handler that deletes its entity, which drops its timers.
+func (e Effects) WithoutTimers(kind etf.Term, id string) Effects {
+	e.Posts = slices.DeleteFunc(slices.Clone(e.Posts), func(m entitykey.Message) bool { return m.IsTimerOf(kind, id) })
+	return e
+}
 
 // Limit is a limit of a save with a receipt or a message. Together they keep it within the limits
 // of a transaction. The Erlang client has the same names.

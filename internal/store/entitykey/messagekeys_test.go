@@ -1,6 +1,7 @@
 package entitykey_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -32,4 +33,17 @@ func TestRetryUndoesRejection(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, entitykey.Failure{Failures: 1, Error: "closed", FailedAt: 1 << 41, Node: "a@host"}, stored.LastFailure())
 	require.Equal(t, m, stored.Retried())
+}
+
+func TestRejectedMessageFitsIntoRoomOfPendingOne(t *testing.T) {
+	m := entitykey.Message{Request: encoded(t, 1), RetryAt: 1 << 41, Failures: 255}
+	pendingBytes := len(encoded(t, m.Value()))
+	rejected := m.Rejected(strings.Repeat("x", entitykey.MaxErrorBytes), 1<<41, "a@host")
+	value := encoded(t, rejected.ValueWithin(pendingBytes))
+	require.Equal(t, len(encoded(t, m.Key()))+pendingBytes, len(encoded(t, m.RejectedKey()))+len(value))
+
+	stored, err := entitykey.ParseMessage(m.Ticket, value)
+	require.NoError(t, err)
+	require.Equal(t, m.Request, stored.Request)
+	require.Greater(t, len(stored.Error), 40)
 }

@@ -44,6 +44,23 @@ func (m Message) Rejected(reason string, at int64, node string) Message {
 	return m
 }
 
+// ValueWithin is Value for a rejected message that must take no more room than it did while it was
+// pending, with a value of pendingBytes. It has the request, the failures, and as much of the
+// reason as fits.
+func (m *Message) ValueWithin(pendingBytes int) etf.Term {
+	const keyGrowth = len(rejectedTag) - len(messageTag)
+	withReason := func(reason string) etf.Term {
+		return term.Map{
+			{Key: requestField, Value: []byte(m.Request)},
+			{Key: failuresField, Value: m.Failures},
+			{Key: errorField, Value: []byte(reason)},
+		}
+	}
+	least, _ := term.Encode(withReason("")) // it has only binaries, integers and atoms
+	room := max(pendingBytes-keyGrowth-len(least), 0)
+	return withReason(ErrorText(m.Error[:min(len(m.Error), room)]))
+}
+
 // Retried returns the message that the retry of a rejected one creates. It is due at once.
 func (m Message) Retried() Message {
 	m.Failures, m.RetryAt, m.Error, m.origin = 0, m.At, "", origin{}

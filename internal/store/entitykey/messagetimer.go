@@ -36,3 +36,8 @@ func IsTimerKey(key []byte) bool { return hasTimerTag(string(key)) }
 
 // ParseTimerKey parses an encoded key, and reports whether it is a TimerKey.
 func ParseTimerKey(key term.Raw) (Ticket, bool) { return parseTicketKey(key, timerTag) }
+
+// IsTimerOf reports whether the message is a timer if that entity posts it.
+func (m *Message) IsTimerOf(kind etf.Term, id string) bool {
+	return m.IsTimer && m.ID == id && kind == etf.Term(m.Kind)
+}
