@@ -112,7 +112,7 @@ func TestRepliesShareTheirConfirmations(t *testing.T) {
 		}
 		return n
 	}
-	for _, entities := range []int{1} {
+	for _, entities := range []int{1, 64} {
 		read := func(caller int) error { return f.send(0, fmt.Sprint(caller%entities), get) }
 		f.callConcurrently(1, read)
 		before := sent()

@@ -26,13 +26,6 @@ type confirmation struct {
 	allConfirmed chan struct{}
 }
 
-// confirmer is the part of a mandate that runs the surveys.
-type confirmer struct {
-	// toConfirm has the instances that wait for the next survey.
-	toConfirm    []*Instance
-	isConfirming bool
-}
-
 // reply answers a request with the result of the instance, as soon as that is confirmed.
 func (in *Instance) reply(a *attempt, o outcome) {
 	if a.answered || o.verdict != succeeded || a.AcceptsStale || in.record.IsConfirmedSince(a.arrival) {
@@ -44,53 +37,22 @@ func (in *Instance) reply(a *attempt, o outcome) {
 	delete(in.host.awaiting, a.number)
 	in.wake()
 	in.unconfirmed = append(in.unconfirmed, unconfirmedReply{a, o})
+	m := in.entity.mandate
+	m.countUnconfirmed(1)
 	if in.allConfirmed == nil {
 		in.allConfirmed = make(chan struct{})
-		in.entity.mandate.requestConfirmation(in)
+		m.requestSurvey(in)
 	}
 }
 
-func (m *mandate) requestConfirmation(in *Instance) {
-	m.toConfirm = append(m.toConfirm, in)
-	if !m.isConfirming {
-		m.isConfirming = true
-		go m.runSurveys()
-	}
-}
-
-// runSurveys runs in its own goroutine, until no instance waits.
-func (m *mandate) runSurveys() {
-	for batch, since := m.nextSurvey(); len(batch) > 0; batch, since = m.nextSurvey() {
-		records := make([]*fenced.Record, len(batch))
-		for i, in := range batch {
-			records[i] = in.record
-		}
-		m.records.ConfirmAll(records)
-		m.afterSurvey(batch, since)
-	}
-}
-
-// nextSurvey returns the instances for a survey, and a moment after the arrival of their requests.
-// Like afterSurvey, it takes the mutex.
-func (m *mandate) nextSurvey() (batch []*Instance, since fenced.Moment) {
-	m.host.mu.Lock()
-	defer m.host.unlock()
-	n := min(len(m.toConfirm), fenced.MaxConfirmed)
-	batch, m.toConfirm = m.toConfirm[:n:n], m.toConfirm[n:]
-	m.isConfirming = n > 0
-	return batch, fenced.Now()
-}
-
-func (m *mandate) afterSurvey(batch []*Instance, since fenced.Moment) {
-	m.host.mu.Lock()
-	defer m.host.unlock()
-	for _, in := range batch {
-		in.sendConfirmed()
-		if len(in.unconfirmed) > 0 && in.unconfirmed[0].request.arrival < since {
-			go in.confirmAlone(since)
-		} else {
-			in.continueConfirming()
-		}
+// afterSurvey sends the replies that a survey has confirmed. since precedes its start, and follows
+// the arrival of the requests for which it has run.
+func (in *Instance) afterSurvey(since fenced.Moment) {
+	in.sendConfirmed()
+	if len(in.unconfirmed) > 0 && in.unconfirmed[0].request.arrival < since {
+		go in.confirmAlone(since)
+	} else {
+		in.continueConfirming()
 	}
 }
 
@@ -118,12 +80,14 @@ func (in *Instance) confirmSince(t fenced.Moment) bool {
 }
 
 func (in *Instance) sendConfirmed() {
+	before := len(in.unconfirmed)
 	in.unconfirmed = slices.DeleteFunc(in.unconfirmed, func(r unconfirmedReply) bool {
 		if in.record.IsConfirmedSince(r.request.arrival) {
 			in.host.answer(r.request, r.outcome)
 		}
 		return r.request.answered
 	})
+	in.entity.mandate.countUnconfirmed(len(in.unconfirmed) - before)
 }
 
 // dropUnconfirmed discards the replies of an instance that is stale or gone.
@@ -131,13 +95,14 @@ func (in *Instance) dropUnconfirmed() {
 	for _, r := range in.unconfirmed {
 		in.host.answer(r.request, outcome{verdict: indeterminate})
 	}
+	in.entity.mandate.countUnconfirmed(-len(in.unconfirmed))
 	in.unconfirmed = nil
 }
 
 // continueConfirming leaves the remaining replies to the next survey.
 func (in *Instance) continueConfirming() {
 	if len(in.unconfirmed) > 0 {
-		in.entity.mandate.requestConfirmation(in)
+		in.entity.mandate.requestSurvey(in)
 		return
 	}
 	close(in.allConfirmed)

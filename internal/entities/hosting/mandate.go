@@ -48,7 +48,7 @@ type mandate struct {
 	// claiming is the number of hosted entities whose claim is not over.
 	claiming int
 	phase    drainPhase
-	confirmer
+	surveyor
 	// lostCasts counts the acknowledged casts that are dropped while isCountingLosses is set, which
 	// is from the last phase of a drain until it logs their number.
 	lostCasts        int
