@@ -95,6 +95,7 @@
          erase/1,
          message/3,
          message/4,
+         reject/1,
          alarm/0,
          now/0,
          token/0]).
@@ -349,9 +350,10 @@ start(Name, Id, TimeoutOrOptions) when is_binary(Id) ->
 delete(Name, Id) ->
     delete(Name, Id, []).
 
-%% @doc Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later
-%% request starts it without state. It also succeeds for an unknown id, and if `init/1' fails. After
-%% `indeterminate' the delete may still take effect. An entity deletes itself with erase/0.
+%% @doc Stops an entity after its acknowledged casts, and deletes its state, its alarm and its
+%% timers. A later request starts it without state. It also succeeds for an unknown id, and if
+%% `init/1' fails. After `indeterminate' the delete may still take effect. An entity deletes itself
+%% with erase/0.
 %%
 %% In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
 %% of the option `shutdown'. If an acknowledged cast is running or queued, it does so only with
@@ -456,12 +458,13 @@ save(State) ->
 %% nothing. Unless the callback of a message then makes another save, the instance is killed and
 %% the message repeats. So does a keyed call that replies as if it had saved.
 %%
-%% After a keyed call or a message has returned `{stop, Reason, Reply, State}' without a save, the
-%% saves of `terminate/2' are written only when that has returned, together with Reply.
+%% A keyed call or a message that stops the instance must save in its callback. If it has not, a
+%% change in `terminate/2' kills the instance, and the request repeats.
 %%
 %% The options `reply', `post' and `cancel' commit in one transaction with the state. These errors
 %% are raised before anything is written:
 %% <ul>
+%% <li>`{save_after_crash, Text}' in `terminate/2' after the crash of a callback;</li>
 %% <li>`{missing_option, reply}' in the first save of a keyed call;</li>
 %% <li>`{stale_message, Ticket}' for a message that was saved already, or built in another
 %% callback;</li>
@@ -474,14 +477,14 @@ save(State) ->
 save(State, Options) ->
     paxos_kv_entity_save:run({ok, State}, Options).
 
-%% @doc Like save/1, but removes the state and the alarm. The entity's key is erased when the
-%% instance stops.
+%% @doc Like save/1, but removes the state, the alarm and the timers. The entity's key is erased
+%% when the instance stops.
 -spec erase() -> ok.
 erase() ->
     erase([]).
 
 %% @doc Like erase/0, with the options `reply', `post' and `cancel' of save/2. The entity's receipts
-%% and its other messages remain.
+%% and the messages of other senders remain. A timer in `post' is dropped too.
 -spec erase(save_options()) -> ok.
 erase(Options) ->
     ok = paxos_kv_entity_save:run(none, Options).
@@ -498,13 +501,23 @@ message(Name, Id, Request) ->
 %% builds for one receiver and one time arrive in the order in which they were built.
 %%
 %% The receiver gets Request as a call, and consumes the message with its first save or its reply.
-%% The message repeats with a backoff if, before a save, the callback crashes or replies
-%% `{error, {failed, _} | unknown_request | bad_request | old_hosts}'.
+%% The message repeats with a backoff if, before a save, the callback crashes, or replies `error' or
+%% a tuple that begins with `error'. To refuse a message for good, reply with reject/1.
 -spec message(atom(), id(), term(), message_options()) -> {ticket(), message()}.
 message(Name, Id, Request, Options) when is_map(Options) ->
     message(Name, Id, Request, maps:to_list(Options));
 message(Name, Id, Request, Options) when is_atom(Name), is_binary(Id) ->
     paxos_kv_entity_posts:build(Name, Id, Request, Options).
+
+%% @doc Returns `{error, Reason}', as the reply by which a callback rejects its message. The message
+%% is not repeated and blocks no follower. It stays listed for 30 days, unless it is retried or
+%% dropped. A callback that has saved has handled its message, whatever it replies.
+%%
+%% For any other request it is an ordinary error reply, so one clause can serve calls and messages.
+-spec reject(Reason) -> {error, Reason}.
+reject(Reason) ->
+    ok = paxos_kv_entity_handling:note_rejection(Reason),
+    {error, Reason}.
 
 %% @doc Returns the time of the calling entity's alarm, which remains set during its callback.
 -spec alarm() -> time() | none.

@@ -245,9 +245,9 @@ defmodule PaxosKV.Client.Entity do
   defdelegate start(name, id, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
   @doc """
-  Stops an entity after its acknowledged casts, and deletes its state and its alarm. A later request
-  starts it without state. It also succeeds for an unknown id, and if `init/1` fails. After
-  `:indeterminate` the delete may still take effect. An entity deletes itself with `erase/0`.
+  Stops an entity after its acknowledged casts, and deletes its state, its alarm and its timers. A
+  later request starts it without state. It also succeeds for an unknown id, and if `init/1` fails.
+  After `:indeterminate` the delete may still take effect. An entity deletes itself with `erase/0`.
 
   In the last 2 s of its timeout, it kills an instance whose current callback has run for the time
   of the option `:shutdown`. If an acknowledged cast is running or queued, it does so only with
@@ -329,8 +329,9 @@ defmodule PaxosKV.Client.Entity do
     * `:post` - messages that this callback has built with `message/4`
     * `:cancel` - the tickets of messages to the calling entity. One that has ended is ignored.
 
-  After a keyed call or a message has returned `{:stop, reason, reply, state}` without a save, the
-  saves of `terminate/2` are written only when that has returned, together with `reply`.
+  A keyed call or a message that stops the instance must save in its callback. If it has not, a
+  change in `terminate/2` kills the instance, and the request repeats. After the crash of a
+  callback, a save in `terminate/2` raises the Erlang error `{:save_after_crash, text}`.
 
   An invalid option or an exceeded limit raises before anything is written: see
   `:paxos_kv_entity.save/2`.
@@ -351,12 +352,25 @@ defmodule PaxosKV.Client.Entity do
       dropped
 
   The receiver gets `request` as a call, and consumes the message with its first save or its reply.
-  The message repeats with a backoff if, before a save, the callback crashes or replies
-  `{:error, {:failed, _} | :unknown_request | :bad_request | :old_hosts}`.
+  The message repeats with a backoff if, before a save, the callback crashes, or replies `:error` or
+  a tuple that begins with `:error`. To refuse a message for good, reply with `reject/1`.
   """
   @spec message(atom, id, term, at: time | DateTime.t(), follows: tickets) :: {ticket, message}
   def message(name, id, request, options \\ []),
     do: :paxos_kv_entity.message(name, id, request, Enum.map(options, &to_unix/1))
+
+  @doc """
+  Returns `{:error, reason}`, as the reply by which a callback rejects its message. The message is
+  not repeated and blocks no follower. It stays listed for 30 days, unless it is retried or dropped.
+  A callback that has saved has handled its message, whatever it replies.
+
+  For any other request it is an ordinary error reply, so one clause can serve calls and messages.
+
+      def handle_call({:deposit, _}, _from, %{closed: true} = account),
+        do: {:reply, Entity.reject(:closed), account}
+  """
+  @spec reject(reason) :: {:error, reason} when reason: term
+  defdelegate reject(reason), to: :paxos_kv_entity
 
   defp to_unix({name, %DateTime{} = at}) when name in [:alarm, :at], do: {name, round_up(at)}
   defp to_unix({:once, {key, %DateTime{} = until}}), do: {:once, {key, round_up(until)}}
@@ -380,15 +394,15 @@ defmodule PaxosKV.Client.Entity do
   defdelegate now(), to: :paxos_kv_entity
 
   @doc """
-  Like `save/1`, but removes the state and the alarm. The entity's key is erased when the instance
-  stops.
+  Like `save/1`, but removes the state, the alarm and the timers. The entity's key is erased when
+  the instance stops.
   """
   @spec erase() :: :ok
   defdelegate erase(), to: :paxos_kv_entity
 
   @doc """
   Like `erase/0`, with the options `:reply`, `:post` and `:cancel` of `save/2`. The entity's
-  receipts and its other messages remain.
+  receipts and the messages of other senders remain. A timer in `:post` is dropped too.
   """
   @spec erase([commit_option]) :: :ok
   defdelegate erase(options), to: :paxos_kv_entity
