@@ -203,7 +203,7 @@ func (in *instance[S]) commit(c *Context, reply term.Raw) error {
 		alarm = nil
 	}
 	switch {
-	case alarm != nil || !bytes.Equal(encoded, in.saved):
+	case alarm != nil || !bytes.Equal(encoded, in.saved) || effects.SetsTimer(etf.Atom(c.kind), c.ID):
 		in.saved = encoded
 		return in.env.Commit(in.state, encoded, alarm, effects)
 	case effects.HasMessages():
