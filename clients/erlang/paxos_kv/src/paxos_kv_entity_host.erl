@@ -352,8 +352,8 @@ log_process_limit(#state{kind = #{name := Name}} = S) ->
     S#state{has_logged_limit = true}.
 
 start_slot(Id, Placement, {Token, _, _}, #{name := Name, table := Table} = Kind) ->
-    Mandate = (maps:with([table, version, remember], Kind))#{kind => Name,
-                                                             owner => {self(), Token}},
+    Options = maps:with([table, version, remember, repeatable], Kind),
+    Mandate = Options#{kind => Name, owner => {self(), Token}},
     Slot = paxos_kv_entity_slot:start_link(Kind, Mandate, Id, Placement),
     ok = paxos_kv_entity_table:add_slot(Table, Id, Slot),
     Slot.

@@ -6,6 +6,7 @@
          read/1,
          check/2,
          back_off/2,
+         drop/1,
          drop_all/2,
          make_due/1,
          fold/5]).
@@ -36,8 +37,6 @@
 -define(MAX_SMALL_INTEGER, 255).
 %% The longest delay before a message is read again, in milliseconds.
 -define(MAX_DELAY, 60000).
-%% The number of messages that drop_all/2 deletes at a time.
--define(MAX_DROPS, 128).
 
 -spec new(Request :: binary(), [paxos_kv_entity:ticket()], IsTimer :: boolean(), At :: integer()) ->
     value().
@@ -45,13 +44,14 @@ new(Request, Follows, IsTimer, At) ->
     #{request => Request, follows => Follows, timer => IsTimer, failures => 0, retry_at => At,
       error => <<>>, trace => <<>>}.
 
-%% @doc Reads a message linearizably.
--spec read(key()) -> {ok, value(), paxos_kv:rev()} | absent | {error, unparsable | term()}.
-read(Key) ->
+%% @doc Reads a pending or a rejected message linearizably.
+-spec read({atom(), atom(), paxos_kv_entity_ticket:position(), binary()}) ->
+    {ok, value(), paxos_kv:rev()} | absent | {error, unparsable | term()}.
+read({_, Kind, Position, Id} = Key) ->
     case paxos_kv:get(Key, [rev]) of
         {ok, #{request := Request} = Stored, Rev} when is_binary(Request) ->
-            Defaults = new(Request, [], false, paxos_kv_entity_ticket:time(Key)),
-            validate(maps:merge(Defaults, Stored), Rev);
+            At = paxos_kv_entity_ticket:time(paxos_kv_entity_ticket:key(Kind, Position, Id)),
+            validate(maps:merge(new(Request, [], false, At), Stored), Rev);
         {ok, _, _} ->
             {error, unparsable};
         {error, not_found} ->
@@ -167,31 +167,20 @@ drop_all(Kind, Id) ->
     Select = fun(Keys, Found) -> [Key || Key <- Keys, element(4, Key) =:= Id] ++ Found end,
     case paxos_kv_entity_store:retry(fun() -> fold(Kind, 1, infinity, Select, []) end) of
         {ok, Keys} ->
-            drop(Keys, 0, ok);
+            paxos_kv_entity_parallel:each(fun drop/1, Keys);
         Error ->
             Error
     end.
 
-%% Runs up to MAX_DROPS deletes at a time. After an error it only awaits those that have begun.
-drop([Key | Others], Running, ok) when Running < ?MAX_DROPS ->
-    ok = start_drop(Key),
-    drop(Others, Running + 1, ok);
-drop(_, 0, Result) ->
-    Result;
-drop(Keys, Running, Result) ->
-    receive
-        {dropped, Reply} when Reply =:= ok; Reply =:= {error, not_found} ->
-            drop(Keys, Running - 1, Result);
-        {dropped, Error} ->
-            drop(Keys, Running - 1, Error)
+%% @doc Deletes a message or its index key, if that exists.
+-spec drop(paxos_kv:key()) -> ok | {error, term()}.
+drop(Key) ->
+    case paxos_kv_entity_store:retry(fun() -> paxos_kv:delete_key(Key) end) of
+        {error, not_found} ->
+            ok;
+        Result ->
+            Result
     end.
-
-start_drop(Key) ->
-    Caller = self(),
-    Delete = fun() -> paxos_kv:delete_key(Key) end,
-    Drop = fun() -> Caller ! {dropped, paxos_kv_entity_store:retry(Delete)} end,
-    _ = paxos_kv_spawn:await(fun() -> spawn_link(Drop) end),
-    ok.
 
 %% @doc Ends the wait for the time and the backoff, in a test. A due message is not changed, because
 %% that would fail the commit of a running attempt.

@@ -1,0 +1,57 @@
+%% @private Makes many requests to the store at a time, and waits for them. The caller may be an
+%% instance, so it reads no other messages and leaves none, even if it traps exits.
+-module(paxos_kv_entity_parallel).
+
+-export([each/2]).
+
+-type result() :: ok | {error, term()}.
+
+%% The maximum number of requests at a time.
+-define(MAX_WORKERS, 128).
+
+%% @doc Calls Fun for each item, and returns when no call is running. After an error, it may have
+%% skipped some items.
+-spec each(fun((Item) -> result()), [Item]) -> result().
+each(Fun, [Item]) ->
+    Fun(Item);
+each(Fun, Items) ->
+    Shares = maps:groups_from_list(fun({N, _}) -> N rem ?MAX_WORKERS end,
+                                   fun({_, Item}) -> Item end,
+                                   lists:enumerate(Items)),
+    Monitors = [start(Fun, Share) || Share <- maps:values(Shares)],
+    case [Error || {error, _} = Error <- lists:map(fun await/1, Monitors)] of
+        [] ->
+            ok;
+        [First | _] ->
+            First
+    end.
+
+%% The link ends the requests of a caller that is killed.
+start(Fun, Share) ->
+    Caller = self(),
+    Work = fun() -> finish(Caller, until_error(Fun, Share)) end,
+    {_, Monitor} = paxos_kv_spawn:await(fun() -> spawn_opt(Work, [link, monitor]) end),
+    Monitor.
+
+until_error(_, []) ->
+    ok;
+until_error(Fun, [Item | Others]) ->
+    case Fun(Item) of
+        ok ->
+            until_error(Fun, Others);
+        Error ->
+            Error
+    end.
+
+-spec finish(pid(), result()) -> no_return().
+finish(Caller, Result) ->
+    true = unlink(Caller),
+    exit({done, Result}).
+
+await(Monitor) ->
+    receive
+        {'DOWN', Monitor, process, _, {done, Result}} ->
+            Result;
+        {'DOWN', Monitor, process, _, Reason} ->
+            {error, Reason}
+    end.
