@@ -11,6 +11,7 @@
 -export([start_link/1,
          set_members/2,
          discard/4,
+         unindex_timer/2,
          notify/2]).
 
 -export([init/1,
@@ -71,6 +72,11 @@ set_members(Table, Members) ->
 discard(Table, Id, Hint, Rev) ->
     gen_server:cast(paxos_kv_entity_table:server(Table, indexer), {discard, Id, Hint, Rev}).
 
+%% @doc Runs paxos_kv_entity_timers:unindex/1 in the background.
+-spec unindex_timer(atom(), paxos_kv_entity_ticket:key()) -> ok.
+unindex_timer(Name, Key) ->
+    paxos_kv_entity_table:cast(Name, indexer, {unindex_timer, Key}).
+
 %% @doc Notifies the receiver of messages in the background, if this node has a host of its kind.
 -spec notify(atom(), [paxos_kv_entity_ticket:key(), ...]) -> ok.
 notify(Name, Keys) ->
@@ -105,6 +111,8 @@ handle_cast({notify, Keys}, #state{notifications = Pool} = S) ->
     {noreply, S#state{notifications = paxos_kv_entity_pool:add_all(Tasks, Pool)}};
 handle_cast({discard, Id, Hint, Rev}, #state{kind = #{name := Name}} = S) ->
     {noreply, write({paxos_kv_entity_hint, discard, [Name, Id, Hint, Rev]}, S)};
+handle_cast({unindex_timer, Key}, S) ->
+    {noreply, write({paxos_kv_entity_timers, unindex, [Key]}, S)};
 handle_cast(_, S) ->
     {noreply, S}.
 

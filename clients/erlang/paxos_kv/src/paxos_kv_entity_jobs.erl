@@ -27,7 +27,12 @@ gate_timeout(_, _) ->
     infinity.
 
 perform(claim, Mandate, Id, _) ->
-    paxos_kv_entity_record:claim(Mandate, Id);
+    case paxos_kv_entity_record:claim(Mandate, Id) of
+        {ok, Record} ->
+            drop_void_timers(Record, Mandate, Id);
+        Refusal ->
+            Refusal
+    end;
 perform(inspect, Mandate, Id, _) ->
     paxos_kv_entity_record:inspect(Mandate, Id);
 perform({release, To}, _, _, Record) ->
@@ -44,13 +49,22 @@ perform(delete_with_messages, #{kind := Kind} = Mandate, Id, Record) ->
             Error
     end.
 
+drop_void_timers(Record, Mandate, Id) ->
+    Result = paxos_kv_entity_timers:drop_void(Record, Mandate, Id),
+    _ = [paxos_kv_entity_record:release(idle, Record) || {error, _} <- [Result]],
+    Result.
+
 released_unless_failed(ok) ->
     released;
 released_unless_failed(Error) ->
     Error.
 
+delete(Mandate, Id, Record) ->
+    Delete = fun() -> delete_record(Mandate, Id, Record) end,
+    paxos_kv_entity_timers:delete_with(Delete, Mandate, Id).
+
 %% Only a record whose value is lost is deleted without a claim.
-delete(Mandate, Id, unclaimed) ->
+delete_record(Mandate, Id, unclaimed) ->
     paxos_kv_entity_record:delete_lost(Mandate, Id);
-delete(_, _, Record) ->
+delete_record(_, _, Record) ->
     paxos_kv_entity_record:delete(Record).

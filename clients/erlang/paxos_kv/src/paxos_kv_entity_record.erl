@@ -44,7 +44,8 @@
     owner := owner(),
     table => paxos_kv_entity_table:table(),
     version => non_neg_integer(),
-    remember => boolean()
+    remember => boolean(),
+    repeatable => boolean()
 }.
 -type state() :: {ok, term()} | none.
 %% wake precedes at if the alarm was postponed, and follows it after a failure.

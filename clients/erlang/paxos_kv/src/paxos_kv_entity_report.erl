@@ -143,11 +143,12 @@ log(Subject, alarm_failed, Reason) ->
                [name(Subject), describe(Reason)]);
 log(Subject, message_failed, {Ticket, Reason}) ->
     ?LOG_ERROR("paxos_kv: a message to ~ts has failed, and is repeated after a backoff: ~ts; "
-               "its ticket is ~ts",
-               [name(Subject), describe({message, Reason}), Ticket]);
-log(Subject, message_rejected, {_, Reason}) ->
-    ?LOG_WARNING("paxos_kv: ~ts has rejected a message, which is not repeated: ~ts",
-                 [name(Subject), format_term(Reason)]);
+               "its ticket is ~ts~ts",
+               [name(Subject), describe({message, Reason}), Ticket, advice(Reason)]);
+log(Subject, message_rejected, {Ticket, Reason}) ->
+    ?LOG_WARNING("paxos_kv: ~ts has rejected a message, which is kept for 30 days: ~ts; "
+                 "retry or drop it with paxoskv entity; its ticket is ~ts",
+                 [name(Subject), format_term(Reason), Ticket]);
 log(Subject, delete_failed, Reason) ->
     ?LOG_ERROR("paxos_kv: cannot delete ~ts: ~ts", [name(Subject), describe(Reason)]);
 log(Subject, not_a_server, _) ->
@@ -209,6 +210,11 @@ log({singleton, _} = Subject, ignored, _) ->
                 [name(Subject)]);
 log(_, _, _) ->
     ok.
+
+advice(Reply) when Reply =:= error; element(1, Reply) =:= error ->
+    "; to refuse a message for good, reply with paxos_kv_entity:reject/1";
+advice(_) ->
+    "".
 
 %% A full cluster refuses all entities for the same cause, so each line has the number of refusals
 %% since the last one. The row has that number, and the earliest time of the next line.
@@ -277,8 +283,10 @@ describe({store, attempt_deferred}) ->
     <<"the callback of a keyed call or a message has neither replied nor saved; "
       "reply in that callback, or save with the option reply">>;
 describe({store, attempt_in_terminate}) ->
-    <<"terminate cannot change the state after a keyed call or a message has crashed, or has "
-      "stopped without a reply; save in its callback, or return {stop, Reason, Reply, State}">>;
+    <<"terminate cannot change the state after a keyed call or a message has stopped the instance "
+      "without a save; save in that callback, before it returns stop">>;
+describe({{save_after_crash, Text}, [_ | _]}) when is_binary(Text) ->
+    text("~s", [Text]);
 describe({store, attempt_taken}) ->
     <<"a receive in another callback has taken a keyed call or a message; "
       "leave calls in the mailbox">>;
