@@ -9,7 +9,7 @@
          delete_behind_long_callback/1, forced_delete_behind_long_callback/1,
          singleton_outpaces_entity/1, entity_outpaces_entity/1,
          awaited_entity_outpaces_entity/1]).
--export([own_receive/1, own_receive_in_child/1, exit_signal_after_own_receive/1]).
+-export([own_receive/1, own_receive_in_child/1]).
 -export([idle_with_ticks/1, idle_with_slow_ticks/1, idle_with_late_ticks/1, move_with_ticks/1,
          move_with_slow_ticks/1, move_with_late_ticks/1, move_job_of_messages/1]).
 -export([start_worker/2, start_task/1]).
@@ -98,10 +98,6 @@ own_receive(Options) ->
 own_receive_in_child(Options) ->
     Spec = fun(Id) -> #{id => Id, start => {receiving_entity, start_link, [Id]}} end,
     behind_callback(Spec, fun take/1, Options).
-
--spec exit_signal_after_own_receive(map()) -> [term()].
-exit_signal_after_own_receive(Options) ->
-    behind_callback(receiving_entity, fun take_and_fail/1, Options).
 
 take(_) ->
     {noreply, [receiving_entity:take(2)]}.

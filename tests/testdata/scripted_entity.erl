@@ -17,10 +17,6 @@ handle_call(Request, _, Notes) ->
 -spec handle_cast(term(), [term()]) -> {noreply, [term()]} | {noreply, [term()], timeout()}.
 handle_cast(Callback, Notes) when is_function(Callback) ->
     Callback(Notes);
-%% No test sends this. It shows that the mention of a request in the code has no effect.
-handle_cast(refresh_later, Notes) ->
-    _ = erlang:send_after(60000, self(), {'$gen_cast', length(Notes)}),
-    {noreply, Notes};
 handle_cast(Note, Notes) ->
     ok = paxos_kv_entity:save(Notes ++ [Note]),
     {noreply, Notes ++ [Note]}.
