@@ -151,6 +151,16 @@ func (n *Node) SentBytes(_ struct{}, sent *uint64) error {
 	return nil
 }
 
+// SentMessages returns the number of those messages.
+func (n *Node) SentMessages(_ struct{}, sent *uint64) error {
+	h := bucket.Any("")
+	if h == nil {
+		return errors.New("the store does not run")
+	}
+	*sent = h.Driver.Stats.MessagesOut.Load()
+	return nil
+}
+
 // Usage runs the garbage collector and returns the remaining usage. It writes a heap profile to the
 // file profile, unless that is empty.
 func (n *Node) Usage(profile string, u *Usage) error {

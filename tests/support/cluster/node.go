@@ -206,6 +206,11 @@ func (n *Node) Retained() agent.Retained {
 // SentBytes returns the size of the messages that the node has sent to other nodes.
 func (n *Node) SentBytes() uint64 { return mustCall[uint64](n, "SentBytes", none{}, DefaultTimeout) }
 
+// SentMessages returns the number of messages that the node's store has sent to other nodes.
+func (n *Node) SentMessages() uint64 {
+	return mustCall[uint64](n, "SentMessages", none{}, DefaultTimeout)
+}
+
 // Flood runs many concurrent puts on the node.
 func (n *Node) Flood(f agent.Flood) agent.FloodResult {
 	return mustCall[agent.FloodResult](n, "Flood", f, f.Timeout)

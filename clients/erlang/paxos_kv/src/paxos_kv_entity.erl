@@ -40,6 +40,14 @@
 %% A reply without a save commits with the stored state. A callback that neither replies nor saves
 %% kills its instance.
 %%
+%% == Versions ==
+%%
+%% When the shape of the state changes, raise the option `version', and give the option `migrations'
+%% a function for the previous version. load/1 then returns the state in its new shape:
+%% ```
+%% #{version => 1, migrations => #{0 => fun account:from_version_0/1}}
+%% '''
+%%
 %% == Other processes ==
 %%
 %% Instead of a module, pass a start function such as `{room, start_link, []}', which gets the id as
@@ -49,8 +57,9 @@
 %% == Guarantees ==
 %%
 %% A stale instance can never overwrite the state of its successor, and a plain request is delivered
-%% at most once. Two instances of an entity can overlap briefly, for example when a suspended
-%% machine resumes, so a reply without a save can be stale. Pass token/0 to other resources.
+%% at most once. Every reply is linearizable: one without a save leaves only after a quorum has
+%% confirmed that the instance has no successor. Two instances of an entity can still overlap
+%% briefly, for example when a suspended machine resumes, so pass token/0 to other resources.
 %%
 %% A host that is partitioned from the store stops its instances and their supervision trees within
 %% 500 ms, and unsaved state is lost. docs/reference/entities.md has the guarantees and the limits.
@@ -130,7 +139,8 @@
 -type time() :: integer().
 
 -type option_name() ::
-    idle | remember | alarms | repeatable | version | shutdown | deadline | mailbox | interruptible.
+    idle | remember | alarms | repeatable | version | migrations | shutdown | deadline | mailbox |
+    interruptible.
 -type options() :: [{option_name(), term()}] | #{
     %% Stops an instance that has had no request for this many milliseconds (default infinity).
     idle => timeout(),
@@ -142,6 +152,10 @@
     repeatable => boolean(),
     %% A host does not start an entity whose state was saved with a higher version (default 0).
     version => non_neg_integer(),
+    %% For earlier versions, a function from such a state to that of the next version. They run
+    %% before init/1 in each start, until the entity saves. A version without one keeps the state.
+    %% An anonymous function becomes invalid when its module is reloaded twice.
+    migrations => #{From :: non_neg_integer() => fun((State :: term()) -> term())},
     %% The milliseconds for a stopping host to move all its entities (default 10,000).
     shutdown => pos_integer(),
     %% Kills an instance whose callback for a cast, an alarm or a message has run for this many
@@ -149,20 +163,19 @@
     deadline => timeout(),
     %% The queued requests that are in the mailbox of an instance. next: each enters it when the
     %% callback of the previous one has returned. all: they enter it at once. selective: as with
-    %% all, and callbacks may take them with a receive, so an exit signal loses them. The default is
-    %% selective if the entity's module has a receive for casts or calls and no catch-all receive,
-    %% and otherwise next.
+    %% all, and callbacks may take them with a receive, so an exit signal loses them
+    %% (default next).
     mailbox => next | all | selective,
     %% An idle stop or a move does not wait until the mailbox is empty, so it also ends an endless
     %% chain of messages to self(). The messages that are left are lost (default false).
     interruptible => boolean()
 }.
 
--type request_options() :: [{timeout | cause | once | compare | force, term()}] | #{
+-type request_options() :: [{timeout | cause | once | stale | force, term()}] | #{
     %% Only for a call (default false).
     once => once(),
-    %% Only for a call, and without effect unless it has a key (default false): see call/4.
-    compare => boolean(),
+    %% Only for a call without a key (default false): see call/4.
+    stale => boolean(),
     %% Only for a delete (default false): see delete/3.
     force => boolean(),
     %% In milliseconds (default 5,000, and 15,000 for a keyed call).
@@ -202,13 +215,13 @@
 
 %% Only after indeterminate, expired or full may an instance have received the request.
 -type reason() ::
-    %% The instance or its host exited, a save failed, or the time ran out.
+    %% The instance or its host exited, the instance was stale, a save failed, or the time ran out.
     indeterminate |
     %% The time of the call's key has passed, so the outcome of earlier attempts is unknown.
     expired |
     %% The entity's host does not accept keyed calls: set its option repeatable.
     not_repeatable |
-    %% The call has the option compare, and its key has the receipt of another request.
+    %% The key of the call has the receipt of another request.
     key_reused |
     %% The cluster has no room for the state. The request has not changed the saved state.
     full |
@@ -222,6 +235,8 @@
     too_large |
     %% The entity's host does not support the request: release 0.4 has no delete.
     bad_request |
+    %% A Go host has refused the request, for the reason in the text.
+    {bad_request, binary()} |
     %% The entity's host has no handler for the cast.
     unknown_request |
     %% This node has started no host of the kind, or it has stopped and no node has one.
@@ -245,8 +260,8 @@
 
 %% @doc Returns the child spec of this node's host of the kind Name. The host is registered locally
 %% as Name. If Module is `undefined', it runs no entities and only routes requests. Give all hosts
-%% of a kind the same options. An invalid option raises `{bad_option, Option}', and an invalid child
-%% raises `{bad_child, Reason}'.
+%% of a kind the same options. An invalid option raises `{bad_option, Option}' or
+%% `{bad_option, Option, Text}', and an invalid child raises `{bad_child, Reason}'.
 -spec child_spec(Name :: atom(), module() | child() | undefined, options()) ->
     supervisor:child_spec().
 child_spec(Name, Module, Options) when is_atom(Name) ->
@@ -284,8 +299,11 @@ with_defaults(Options) when is_map(Options) ->
     with_defaults(maps:to_list(Options));
 with_defaults(Options) ->
     Defaults = #{idle => infinity, remember => false, alarms => false, repeatable => false,
-                 version => 0, shutdown => ?SHUTDOWN, deadline => infinity, interruptible => false},
-    maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))).
+                 version => 0, migrations => #{}, shutdown => ?SHUTDOWN, deadline => infinity,
+                 mailbox => next, interruptible => false},
+    All = maps:merge(Defaults, maps:from_list(lists:map(fun check_option/1, Options))),
+    ok = paxos_kv_entity_migration:check(maps:get(migrations, All), maps:get(version, All)),
+    All.
 
 check_option({Name, infinity} = Option) when Name =:= idle; Name =:= deadline ->
     Option;
@@ -300,6 +318,9 @@ check_option({Name, Flag} = Option)
     Option;
 check_option({version, N} = Option) when is_integer(N), N >= 0, N =< ?MAX_VERSION ->
     Option;
+%% Its check needs the version.
+check_option({migrations, _} = Option) ->
+    Option;
 check_option({mailbox, Which} = Option) when Which =:= next; Which =:= all; Which =:= selective ->
     Option;
 check_option(Option) ->
@@ -312,12 +333,16 @@ call(Name, Id, Request) ->
 
 %% @doc Sends a gen_server call to an entity, and starts the entity if necessary. The call waits
 %% while the entity moves. After `indeterminate' one instance may have handled the request, and
-%% after any other error none has. An invalid option raises `{bad_option, Option}'.
+%% after any other error none has. An invalid option raises `{bad_option, Option}' or
+%% `{bad_option, Option, Text}'.
+%%
+%% A reply without a save waits for a read of the store, which all waiting replies of the host
+%% share. With `stale => true' it does not, and may come from an instance that has been replaced.
+%% Use that option only for reads.
 %%
 %% With the option `once' it is a keyed call, which is repeated through crashes. A repetition with
-%% the same key has no second effect, and returns the saved reply. If both calls have the option
-%% `compare' and their requests differ, the later one returns `key_reused' instead. After `expired'
-%% the outcome is unknown too.
+%% the same key has no second effect, and returns the saved reply. A call with the same key and
+%% another request returns `key_reused'. After `expired' the outcome is unknown too.
 -spec call(atom(), id(), term(), timeout() | request_options()) -> {ok, term()} | error().
 call(Name, Id, Request, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:request(Name, call, Id, Request, TimeoutOrOptions).
@@ -340,7 +365,8 @@ cast(Name, Id, Message, TimeoutOrOptions) when is_binary(Id) ->
 start(Name, Id) ->
     start(Name, Id, []).
 
-%% @doc Starts an entity unless it is running, and returns its current instance.
+%% @doc Starts an entity unless it is running, and returns its instance, once a quorum has confirmed
+%% that it has no successor.
 -spec start(atom(), id(), timeout() | request_options()) -> {ok, pid()} | error().
 start(Name, Id, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:request(Name, start, Id, [], TimeoutOrOptions).
@@ -428,8 +454,8 @@ register_name({Name, Id}, Pid) ->
 unregister_name({_, _}) ->
     ok.
 
-%% @doc Returns the state that the calling entity saved last, or Default if there is none. It needs
-%% no request to the store.
+%% @doc Returns the state that the calling entity saved last, after any migrations, or Default if
+%% there is none. It needs no request to the store.
 %%
 %% This function, save/1, erase/0 and token/0 also work in the child of a singleton. In any other
 %% process they raise `not_an_entity'.

@@ -5,12 +5,13 @@
 -include_lib("kernel/include/logger.hrl").
 
 -export([request/5,
+         read_plain_call/2,
          request_for/6,
          command/5]).
 
 -export_type([op/0]).
 
--type op() :: paxos_kv_entity_route:op() | {once, paxos_kv_entity_keyed:given()}.
+-type op() :: paxos_kv_entity_route:op() | stale_call | {once, paxos_kv_entity_keyed:given()}.
 -type options() :: timeout() | paxos_kv_entity:request_options().
 
 %% The default of the option timeout, in milliseconds.
@@ -41,8 +42,10 @@ request_for(Sender, Name, Op, Id, Message, Options) ->
 
 send(Sender, Name, Id, #{op := {once, Key}, message := Request} = Options) ->
     Timeout = maps:get(timeout, Options, paxos_kv_entity_keyed:default_timeout()),
-    Given = maps:merge(Key, maps:with([compare], Options)),
-    paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Given, Timeout);
+    paxos_kv_entity_keyed:call(Sender, Name, Id, Request, Key, Timeout);
+send(Sender, Name, Id, #{op := stale_call, message := Request} = Options) ->
+    Timeout = maps:get(timeout, Options, ?TIMEOUT),
+    paxos_kv_entity_route:request(Sender, Name, call, Id, Request, #{stale => true}, Timeout);
 send(Sender, Name, Id, #{op := Op, message := Message} = Options) ->
     Timeout = maps:get(timeout, Options, ?TIMEOUT),
     paxos_kv_entity_route:request(Sender, Name, Op, Id, Message, Timeout).
@@ -58,6 +61,21 @@ advise(Result, Name, Id, #{op := delete, message := []})
     Result;
 advise(Result, _, _, _) ->
     Result.
+
+%% @doc Reads the options of the request call, from a caller without this client.
+-spec read_plain_call(map(), DefaultTimeout :: non_neg_integer()) ->
+    {ok, call | stale_call, Timeout :: non_neg_integer()} | {error, bad_request}.
+read_plain_call(Options, DefaultTimeout) ->
+    case maps:merge(#{stale => false, timeout => DefaultTimeout}, Options) of
+        #{timeout := Ms} = All when map_size(All) > 2; not is_integer(Ms); Ms < 0 ->
+            {error, bad_request};
+        #{stale := true, timeout := Ms} ->
+            {ok, stale_call, Ms};
+        #{stale := false, timeout := Ms} ->
+            {ok, call, Ms};
+        _ ->
+            {error, bad_request}
+    end.
 
 %% @doc Like request/5, for an operation whose reply has no value.
 -spec command(atom(), cast | delete | stop, binary(), term(), options()) ->
@@ -85,11 +103,18 @@ read_option({force, true}, #{op := delete} = Options) ->
     Options#{message := force};
 read_option({force, false}, #{op := delete} = Options) ->
     Options#{message := []};
-read_option({compare, Flag}, #{op := Op} = Options)
-  when is_boolean(Flag), Op =:= call orelse element(1, Op) =:= once ->
-    Options#{compare => Flag};
-read_option({once, false}, #{op := call} = Options) ->
+read_option({compare, _} = Option, _) ->
+    error({bad_option, Option, paxos_kv_entity_keyed:compare_is_removed()});
+read_option({Name, false}, #{op := Op} = Options)
+  when Name =:= once orelse Name =:= stale,
+       Op =:= call orelse Op =:= stale_call orelse element(1, Op) =:= once ->
     Options;
+read_option({stale, true}, #{op := Op} = Options) when Op =:= call; Op =:= stale_call ->
+    Options#{op := stale_call};
+read_option({Name, _} = Option, #{op := Op})
+  when Name =:= once, Op =:= stale_call; Option =:= {stale, true}, element(1, Op) =:= once ->
+    error({bad_option, Option,
+           <<"a keyed call commits its reply, so it cannot be stale; remove once or stale">>});
 read_option({once, Value} = Option, #{op := call} = Options) ->
     case paxos_kv_entity_keyed:read_option(Value) of
         {ok, Key} ->

@@ -107,12 +107,19 @@ handle_call({deliver, Op, Id, Payload, Timeout, #{}} = Deliver, From, S)
     {noreply, deliver(Op, Id, Payload, Deliver, From, note_request(S))};
 handle_call({call, Id, Request, Timeout}, From, S) when is_binary(Id), ?IS_TIMEOUT(Timeout) ->
     {noreply, route(From, {call, Id, Request, Timeout}, note_request(S))};
+handle_call({call, Id, Request, #{} = Options}, From, S) when is_binary(Id) ->
+    case paxos_kv_entity_caller:read_plain_call(Options, ?DEFAULT_TIMEOUT) of
+        {ok, Op, Timeout} ->
+            {noreply, route(From, {Op, Id, Request, Timeout}, note_request(S))};
+        Error ->
+            {noreply, reply(From, Error, S)}
+    end;
 handle_call({once, Id, Request, #{} = Options}, From, S) when is_binary(Id) ->
     case paxos_kv_entity_keyed:read_request(Options) of
         {ok, Key, Timeout} ->
             {noreply, route(From, {{once, Key}, Id, Request, Timeout}, note_request(S))};
-        error ->
-            {noreply, reply(From, {error, bad_request}, S)}
+        Error ->
+            {noreply, reply(From, Error, S)}
     end;
 handle_call({Op, Id, Payload}, From, S) when Op =:= call orelse Op =:= cast, is_binary(Id) ->
     {noreply, route(From, {Op, Id, Payload, ?DEFAULT_TIMEOUT}, note_request(S))};

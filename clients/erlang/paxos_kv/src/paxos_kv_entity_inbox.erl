@@ -1,6 +1,7 @@
 %% @private The requests that a slot has accepted: acknowledged casts until they begin, and calls
-%% until their reply. It sends them to the instance, and takes back those that have not begun when
-%% the instance stops or exits. A request counts against the budget of the host until it begins.
+%% until their reply is confirmed. It sends them to the instance, and takes back those that have not
+%% begun when the instance stops or exits. A request counts against the budget of the host until it
+%% begins.
 %%
 %% It also observes overload, and then refuses late calls: see "Overload" in
 %% docs/reference/entities.md.
@@ -12,6 +13,8 @@
          set_flow/2,
          advance/2,
          take_turn/2,
+         reply/3,
+         set_confirmation/2,
          handle/2]).
 
 -export([fail_calls/1,
@@ -26,6 +29,7 @@
          has_unfinished_casts/1,
          callback/1,
          pacing/1,
+         confirmation/1,
          has_progressed/1,
          is_idle/1]).
 
@@ -53,6 +57,9 @@
     unanswered = #{} :: #{paxos_kv_entity_request:key() => request()},
     %% Those of them that have begun after the last save.
     unsaved = #{} :: #{paxos_kv_entity_request:key() => true},
+    %% The replies that have not left. They do not keep the instance from stopping.
+    confirmation = paxos_kv_entity_confirmation:new() ::
+        paxos_kv_entity_confirmation:confirmation(),
     %% The callback for a request that the instance has begun, until it returns.
     callback = none :: paxos_kv_entity_callback:callback() | none,
     flow = none :: flow(),
@@ -181,6 +188,15 @@ take_turn(Alarm, #inbox{flow = Flow, mailbox = Mailbox} = I) when Flow =:= all; 
 take_turn(_, _) ->
     none.
 
+%% @doc Answers a request. A result of the instance waits until it is confirmed.
+-spec reply({ok | moved | error, term()}, request(), inbox()) -> inbox().
+reply(Reply, Request, #inbox{confirmation = Confirmation} = I) ->
+    set_confirmation(paxos_kv_entity_confirmation:reply(Reply, Request, Confirmation), I).
+
+-spec set_confirmation(paxos_kv_entity_confirmation:confirmation(), inbox()) -> inbox().
+set_confirmation(Confirmation, I) ->
+    I#inbox{confirmation = Confirmation}.
+
 %% @doc Handles a message of the instance or of a timer.
 -spec handle(term(), inbox()) -> inbox().
 handle({mailbox, Event}, #inbox{mailbox = Mailbox, unanswered = Earlier} = I) ->
@@ -204,7 +220,8 @@ handle({expired, Key}, #inbox{calls = Calls, mailbox = Mailbox} = I) ->
         error ->
             {Withdrawn, Rest} = paxos_kv_entity_mailbox:expire(Key, Mailbox),
             _ = [finish({error, unavailable}, Call, I) || Call <- Withdrawn],
-            expire_attempt(Key, I#inbox{mailbox = Rest})
+            Confirmation = paxos_kv_entity_confirmation:expire(Key, I#inbox.confirmation),
+            expire_attempt(Key, I#inbox{mailbox = Rest, confirmation = Confirmation})
     end;
 handle(saved, I) ->
     I#inbox{unsaved = #{}};
@@ -291,8 +308,8 @@ end_call(Key, Reply, #inbox{unanswered = Unanswered} = I) ->
     case maps:take(Key, Unanswered) of
         {Call, Others} ->
             count_request(Call, paxos_kv_entity_meter:reply_result(Reply), I),
-            _ = paxos_kv_entity_request:answer(Reply, Call),
-            I#inbox{unanswered = Others, unsaved = maps:remove(Key, I#inbox.unsaved)};
+            Unsaved = maps:remove(Key, I#inbox.unsaved),
+            reply(Reply, Call, I#inbox{unanswered = Others, unsaved = Unsaved});
         error ->
             I
     end.
@@ -464,6 +481,10 @@ callback(#inbox{callback = Callback, mailbox = Mailbox}) ->
 -spec pacing(inbox()) -> paxos_kv_entity_pacing:pacing().
 pacing(#inbox{pacing = Pacing}) ->
     Pacing.
+
+-spec confirmation(inbox()) -> paxos_kv_entity_confirmation:confirmation().
+confirmation(#inbox{confirmation = Confirmation}) ->
+    Confirmation.
 
 -spec has_progressed(inbox()) -> boolean().
 has_progressed(#inbox{progressed = Progressed}) ->

@@ -5,13 +5,13 @@
 -export([read_option/1,
          read_request/1,
          default_timeout/0,
+         compare_is_removed/0,
          call/6]).
 
 -export_type([given/0]).
 
 %% The parts of a key that the caller has chosen.
--type given() ::
-    #{key => binary(), until => integer(), retention => non_neg_integer(), compare => boolean()}.
+-type given() :: #{key => binary(), until => integer(), retention => non_neg_integer()}.
 
 -record(call, {
     sender :: pid(),
@@ -44,6 +44,11 @@
 default_timeout() ->
     ?TIMEOUT.
 
+%% @doc Returns the text of the error for the option compare.
+-spec compare_is_removed() -> binary().
+compare_is_removed() ->
+    <<"every call with the caller's key is compared with its receipt; remove the option compare">>.
+
 %% @doc Reads the value of the option once.
 -spec read_option(term()) -> {ok, given()} | error.
 read_option(true) ->
@@ -56,23 +61,23 @@ read_option(_) ->
     error.
 
 %% @doc Reads the options of the request once, from a caller without this client.
--spec read_request(map()) -> {ok, given(), Timeout :: non_neg_integer()} | error.
+-spec read_request(map()) ->
+    {ok, given(), Timeout :: non_neg_integer()} | {error, bad_request | {bad_request, binary()}}.
+read_request(#{compare := _}) ->
+    {error, {bad_request, compare_is_removed()}};
 read_request(Options) ->
     case {validate(maps:remove(timeout, Options)), maps:get(timeout, Options, ?TIMEOUT)} of
         {{ok, Given}, Timeout} when is_integer(Timeout), Timeout >= 0 ->
             {ok, Given, Timeout};
         _ ->
-            error
+            {error, bad_request}
     end.
 
 validate(Given) ->
-    Defaults = #{key => <<"generated">>, until => 0, retention => 0, compare => false},
-    {Compares, Key} = maps:take(compare, maps:merge(Defaults, Given)),
+    Key = maps:merge(#{key => <<"generated">>, until => 0, retention => 0}, Given),
     HasEnd = not is_map_key(key, Given) orelse is_map_key(until, Given) orelse
         maps:get(retention, Key) =/= 0,
-    IsValid = is_boolean(Compares) andalso map_size(Key) =:= 3 andalso
-        paxos_kv_entity_receipt:is_valid(Key),
-    case HasEnd andalso IsValid of
+    case HasEnd andalso map_size(Key) =:= 3 andalso paxos_kv_entity_receipt:is_valid(Key) of
         true ->
             {ok, Given};
         false ->
@@ -97,10 +102,11 @@ call(Sender, Name, Id, Request, Given, Timeout) ->
             attempt(Call)
     end.
 
-with_fingerprint(Request, #{compare := true} = Given) ->
-    maps:remove(compare, Given#{fingerprint => paxos_kv_entity_fingerprint:of_request(Request)});
+%% No other request can have a generated key.
+with_fingerprint(Request, #{key := _} = Given) ->
+    Given#{fingerprint => paxos_kv_entity_fingerprint:of_request(Request)};
 with_fingerprint(_, Given) ->
-    maps:remove(compare, Given).
+    Given.
 
 with_until(unknown, C) ->
     C;
@@ -110,7 +116,7 @@ with_until(Latest, #call{deadline = Deadline, key = Key} = C) ->
 attempt(#call{key = #{until := _} = Key, sender = Sender, name = Name, id = Id} = C) ->
     Timeout = paxos_kv_retry:left(C#call.deadline),
     Options = Key#{refusals => true},
-    case paxos_kv_entity_route:once(Sender, Name, Id, C#call.request, Options, Timeout) of
+    case paxos_kv_entity_route:request(Sender, Name, once, Id, C#call.request, Options, Timeout) of
         {ok, _} = Reply ->
             Reply;
         %% A refusal has no receipt, so an earlier attempt may still find a handler.

@@ -21,7 +21,7 @@
     key := binary(),
     until := integer(),
     retention := non_neg_integer(),
-    %% The caller wants its request compared with that of the receipt.
+    %% It is compared with that of the receipt. A generated key has none.
     fingerprint => paxos_kv_entity_fingerprint:fingerprint(),
     %% The caller accepts the reply `{refused, Reply}'.
     refusals => term()

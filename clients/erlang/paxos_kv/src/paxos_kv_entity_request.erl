@@ -6,6 +6,7 @@
          new/4,
          for_task/3,
          allow_cause/2,
+         with_options/3,
          start_timer/1,
          decode/1,
          to_front/1,
@@ -23,6 +24,7 @@
          payload/1,
          task/1,
          notification/1,
+         needs_confirmation/1,
          is_forced/1,
          drops_messages/1,
          span/1,
@@ -47,6 +49,8 @@
             {begun, in_time | late, paxos_kv_entity_meter:span()},
     %% The entity, if the caller accepts an error with a cause.
     subject = none :: paxos_kv_entity_report:subject() | none,
+    %% The caller accepts a reply from a stale instance.
+    accepts_stale = false :: boolean(),
     bytes :: non_neg_integer(),
     %% In milliseconds. The time is monotonic.
     arrived_at :: integer(),
@@ -81,6 +85,15 @@ for_task(From, {message, _, _} = Task, Timeout) ->
 -spec allow_cause(paxos_kv_entity_report:subject(), request()) -> request().
 allow_cause(Subject, Q) ->
     Q#request{subject = Subject}.
+
+%% @doc Applies the options of deliver. Each request with options accepts a cause.
+-spec with_options(map(), paxos_kv_entity_report:subject(), request()) -> request().
+with_options(#{stale := true}, Subject, #request{op = call} = Q) ->
+    allow_cause(Subject, Q#request{accepts_stale = true});
+with_options(#{pid := false}, Subject, #request{op = start} = Q) ->
+    allow_cause(Subject, Q#request{accepts_stale = true});
+with_options(_, Subject, Q) ->
+    allow_cause(Subject, Q).
 
 %% @doc Starts the timer of a request that gets no reply at once.
 -spec start_timer(request()) -> request().
@@ -197,6 +210,11 @@ notification(#request{op = mail, body = {encoded, Payload}}) ->
     Payload;
 notification(_) ->
     none.
+
+%% @doc Whether the result has to wait for paxos_kv_entity_confirmation.
+-spec needs_confirmation(request()) -> boolean().
+needs_confirmation(#request{op = Op, accepts_stale = AcceptsStale}) ->
+    (Op =:= call orelse Op =:= start) andalso not AcceptsStale.
 
 %% @doc Whether the request is a delete with the option force.
 -spec is_forced(request()) -> boolean().

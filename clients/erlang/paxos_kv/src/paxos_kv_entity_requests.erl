@@ -15,12 +15,16 @@
          settle/2,
          handle/2,
          schedule_tick/1,
+         open_confirmation/2,
+         to_confirmation/2,
+         fail_unconfirmed/1,
          after_exit/1,
          drop_notifications/1]).
 
 -export([inbox/1,
          set_inbox/2,
          has_waiting/1,
+         has_unconfirmed/1,
          located_at/1]).
 
 -export_type([policy/0,
@@ -84,7 +88,9 @@ add(Request, Policy, #requests{server = Server} = R) ->
 reserve(Request, IsServing, #requests{inbox = Inbox, budget = Budget} = R) ->
     Queued = count_waiting(R) + paxos_kv_entity_inbox:count(Inbox),
     Bytes = paxos_kv_entity_request:bytes(Request),
-    case max(Queued, paxos_kv_entity_inbox:unanswered(Inbox)) >= ?MAX_PER_ENTITY of
+    Unconfirmed = paxos_kv_entity_confirmation:count(confirmation(R)),
+    Begun = paxos_kv_entity_inbox:unanswered(Inbox) + Unconfirmed,
+    case max(Queued, Begun) >= ?MAX_PER_ENTITY of
         true ->
             busy;
         %% The backlogs of other entities do not affect an instance without one.
@@ -165,14 +171,16 @@ settle(wait, R) ->
     R;
 settle({reply, Reply}, R) ->
     #requests{waiting = Waiting, lookups = Lookups} = Returned = return_calls(R),
-    Returned#requests{waiting = finish_all(Reply, Waiting, R),
-                      lookups = finish_all(Reply, Lookups, R)};
+    Emptied = Returned#requests{waiting = paxos_kv_entity_queue:new(),
+                                lookups = paxos_kv_entity_queue:new()},
+    finish_all(Reply, Lookups, finish_all(Reply, Waiting, Emptied));
 settle(locate, #requests{lookups = Lookups, server = Server} = R) ->
     case paxos_kv_entity_queue:count(Lookups) of
         0 ->
             R;
         _ ->
-            note_located(R#requests{lookups = finish_all({ok, Server}, Lookups, R)})
+            Emptied = R#requests{lookups = paxos_kv_entity_queue:new()},
+            note_located(finish_all({ok, Server}, Lookups, Emptied))
     end;
 settle(hide, R) ->
     keep_ticking(promote(R));
@@ -231,6 +239,28 @@ schedule_tick(R) ->
     _ = erlang:send_after(?TICK, self(), tick),
     R#requests{ticking = true}.
 
+%% @doc Makes the replies of the next instance wait for a confirmation of its claim.
+-spec open_confirmation(paxos_kv_entity_record:claim(), requests()) -> requests().
+open_confirmation(Record, #requests{subject = Subject} = R) ->
+    set_confirmation(paxos_kv_entity_confirmation:open(Subject, Record), R).
+
+%% @doc Passes an event to paxos_kv_entity_confirmation:handle/2, and returns its verdict.
+-spec to_confirmation(paxos_kv_entity_confirmation:event(), requests()) -> {ok | stale, requests()}.
+to_confirmation(Event, R) ->
+    {Verdict, Confirmation} = paxos_kv_entity_confirmation:handle(Event, confirmation(R)),
+    {Verdict, set_confirmation(Confirmation, R#requests{located_at = located_at(R)})}.
+
+%% @doc Discards the replies that wait for a confirmation.
+-spec fail_unconfirmed(requests()) -> requests().
+fail_unconfirmed(R) ->
+    set_confirmation(paxos_kv_entity_confirmation:fail_all(confirmation(R)), R).
+
+confirmation(#requests{inbox = Inbox}) ->
+    paxos_kv_entity_inbox:confirmation(Inbox).
+
+set_confirmation(Confirmation, #requests{inbox = Inbox} = R) ->
+    R#requests{inbox = paxos_kv_entity_inbox:set_confirmation(Confirmation, Inbox)}.
+
 %% @doc Makes the calls that an instance has not begun wait for the next one. The casts stay.
 -spec after_exit(requests()) -> requests().
 after_exit(#requests{inbox = Inbox} = R) ->
@@ -254,8 +284,8 @@ return_calls(#requests{inbox = Inbox, waiting = Waiting} = R) ->
     R#requests{inbox = Rest, waiting = lists:foldl(fun wait/2, Waiting, Calls)}.
 
 finish_all(Reply, Queue, R) ->
-    _ = [finish(Reply, Request, R) || Request <- paxos_kv_entity_queue:to_list(Queue)],
-    paxos_kv_entity_queue:new().
+    lists:foldl(fun(Request, Acc) -> finish(Reply, Request, Acc) end, R,
+                paxos_kv_entity_queue:to_list(Queue)).
 
 finish(Reply, Request, R) ->
     refund(Request, R),
@@ -264,15 +294,14 @@ finish(Reply, Request, R) ->
 refund(Request, #requests{budget = Budget}) ->
     paxos_kv_entity_budget:refund(paxos_kv_entity_request:bytes(Request), Budget).
 
-answer(Reply, Request, #requests{subject = Subject} = R) ->
+answer(Reply, Request, #requests{subject = Subject, inbox = Inbox} = R) ->
     case {Reply, paxos_kv_entity_request:notification(Request)} of
         {{ok, _}, Payload} when is_binary(Payload) ->
             ok = paxos_kv_entity_notification:accept(Payload, Subject);
         _ ->
             ok
     end,
-    _ = paxos_kv_entity_request:answer(Reply, Request),
-    R.
+    R#requests{inbox = paxos_kv_entity_inbox:reply(Reply, Request, Inbox)}.
 
 -spec inbox(requests()) -> paxos_kv_entity_inbox:inbox().
 inbox(#requests{inbox = Inbox}) ->
@@ -286,9 +315,20 @@ set_inbox(Inbox, R) ->
 has_waiting(R) ->
     count_waiting(R) > 0.
 
+-spec has_unconfirmed(requests()) -> boolean().
+has_unconfirmed(R) ->
+    paxos_kv_entity_confirmation:count(confirmation(R)) > 0.
+
 count_waiting(#requests{waiting = Waiting, lookups = Lookups}) ->
     paxos_kv_entity_queue:count(Waiting) + paxos_kv_entity_queue:count(Lookups).
 
+%% @doc Returns when a caller has last got the server. One that waits for the confirmation gets it
+%% no earlier than now.
 -spec located_at(requests()) -> integer() | never.
-located_at(#requests{located_at = LocatedAt}) ->
-    LocatedAt.
+located_at(#requests{located_at = LocatedAt} = R) ->
+    case paxos_kv_entity_confirmation:has_lookups(confirmation(R)) of
+        true ->
+            erlang:monotonic_time(millisecond);
+        false ->
+            LocatedAt
+    end.

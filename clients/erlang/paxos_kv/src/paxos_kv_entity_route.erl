@@ -3,7 +3,7 @@
 -module(paxos_kv_entity_route).
 
 -export([request/6,
-         once/6,
+         request/7,
          casts/3,
          hand_over/6,
          check_size/2]).
@@ -23,8 +23,8 @@
     op :: op(),
     id :: binary(),
     payload :: binary(),
-    %% Only in a keyed call.
-    key :: paxos_kv_entity_receipt:key() | undefined,
+    %% The options of deliver. Those of a keyed call are its key.
+    options = #{} :: map(),
     %% Only in a handover: the version of the entity's state.
     version :: non_neg_integer() | undefined,
     %% The deadline of the hosts and of retries, and how much longer the caller waits for a reply.
@@ -62,21 +62,19 @@
 
 -spec request(Sender :: pid(), atom(), op(), binary(), term(), timeout()) -> result().
 request(Sender, Name, Op, Id, Message, Timeout) ->
-    request(Sender, Name, Op, Id, Message, undefined, Timeout).
+    request(Sender, Name, Op, Id, Message, #{}, Timeout).
 
-%% @doc Makes one attempt of a keyed call: see paxos_kv_entity_keyed.
--spec once(Sender :: pid(), atom(), binary(), term(), paxos_kv_entity_receipt:key(), timeout()) ->
+%% @doc Like request/6, with options of deliver. With once, it makes one attempt of a keyed call:
+%% see paxos_kv_entity_keyed. Any other options are omitted for a host that may not accept them.
+-spec request(Sender :: pid(), atom(), op(), binary(), term(), Options :: map(), timeout()) ->
     result() | {refused, Reply :: term()}.
-once(Sender, Name, Id, Request, Key, Timeout) ->
-    request(Sender, Name, once, Id, Request, Key, Timeout).
-
-request(Sender, Name, Op, Id, Message, Key, Timeout) ->
+request(Sender, Name, Op, Id, Message, Options, Timeout) ->
     {Deadline, Margin} = split_timeout(Timeout),
     Payload = encode(Op, Message),
     case check_size(Id, byte_size(Payload)) of
         ok ->
             locate(#request{name = Name, sender = Sender, op = Op, id = Id, payload = Payload,
-                            key = Key, deadline = Deadline, margin = Margin});
+                            options = Options, deadline = Deadline, margin = Margin});
         Error ->
             Error
     end.
@@ -242,7 +240,7 @@ on_reply({error, busy}, R) ->
 on_reply({error, Reason}, _)
   when Reason =:= ignore; Reason =:= too_large; Reason =:= bad_request; Reason =:= unknown_request;
        Reason =:= full; Reason =:= expired; Reason =:= key_reused;
-       element(1, Reason) =:= start_failed ->
+       element(1, Reason) =:= start_failed; element(1, Reason) =:= bad_request ->
     {error, Reason};
 on_reply(_, R) ->
     fail(indeterminate, R).
@@ -359,12 +357,12 @@ await(Call, Deadline, IsLost) ->
     end.
 
 %% Only the form with options permits a cause in the reply.
-message(_, Timeout, #request{op = once, id = Id, payload = Payload, key = Key}) ->
-    {deliver, once, Id, Payload, Timeout, Key};
-message(To, Timeout, #request{name = Name, op = Op, id = Id, payload = Payload}) ->
-    case node(To) =:= node() orelse paxos_kv_entity_table:accepts_options(Name, To) of
+message(To, Timeout, #request{name = Name, op = Op, id = Id, payload = Payload} = R) ->
+    AcceptsOptions = Op =:= once orelse node(To) =:= node() orelse
+        paxos_kv_entity_table:accepts_options(Name, To),
+    case AcceptsOptions of
         true ->
-            {deliver, Op, Id, Payload, Timeout, #{}};
+            {deliver, Op, Id, Payload, Timeout, R#request.options};
         false ->
             {deliver, Op, Id, Payload, Timeout}
     end.

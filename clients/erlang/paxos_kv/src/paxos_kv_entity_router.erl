@@ -209,7 +209,7 @@ on_sent(ok, Id, Batch, Outbox, R) ->
     remove(Id, Batch, Outbox, R);
 %% A host of release 0.5 or earlier accepts no batch, and a later one may refuse only some casts.
 on_sent({error, Reason}, Id, [_, _ | _], Outbox, R)
-  when Reason =:= bad_request; Reason =:= unknown_request ->
+  when Reason =:= bad_request; element(1, Reason) =:= bad_request; Reason =:= unknown_request ->
     send_next(Id, paxos_kv_entity_outbox:unbatch(Outbox), R);
 on_sent({error, Reason}, Id, _, Outbox, R)
   when Reason =:= unavailable; Reason =:= busy; Reason =:= full;

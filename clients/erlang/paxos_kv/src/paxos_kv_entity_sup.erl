@@ -2,7 +2,8 @@
 %%
 %% The host holds the host key and has a slot for each of its entities. The balancer follows the
 %% other hosts, and moves and restarts entities. The indexer finds the entities that have to start.
-%% The watchdog reports long callbacks and stranded entities.
+%% The watchdog reports long callbacks and stranded entities. The confirmer reads the revs for which
+%% replies wait.
 %% On a repeatable host, the feeder passes messages to the slots.
 %% The drainer stops first, and moves all entities while the others still run.
 -module(paxos_kv_entity_sup).
@@ -24,10 +25,11 @@
     alarms := boolean(),
     repeatable := boolean(),
     version := non_neg_integer(),
+    migrations := paxos_kv_entity_migration:migrations(),
     shutdown := pos_integer(),
     deadline := timeout(),
     interruptible := boolean(),
-    mailbox => paxos_kv_entity_mailbox:mode(),
+    mailbox := paxos_kv_entity_mailbox:mode(),
     table := paxos_kv_entity_table:table(),
     callbacks := paxos_kv_entity_callback:table(),
     held := paxos_kv_entity_holdback:table(),
@@ -66,6 +68,9 @@ init(#{name := Name} = Options) ->
     {ok,
      {#{strategy => one_for_all, intensity => 0},
       [#{id => watchdog, start => {paxos_kv_entity_watchdog, start_link, [Kind]}},
+       #{id => confirmer,
+         start => {paxos_kv_entity_confirmer, start_link, [Kind]},
+         shutdown => brutal_kill},
        #{id => host, start => {paxos_kv_entity_host, start_link, [Kind]}, type => supervisor}] ++
       [Feeder || maps:get(repeatable, Kind)] ++
       [#{id => indexer,

@@ -52,7 +52,7 @@
     instance :: pid() | undefined,
     row :: row() | undefined,
     progress :: paxos_kv_entity_progress:progress() | undefined,
-    killed_for = none :: delete | deadline | none,
+    killed_for = none :: delete | deadline | stale | none,
     %% The descendants of the instance at the end of its start.
     tree = [] :: [pid()],
     %% The process that stops the tree.
@@ -228,7 +228,7 @@ abort(S) ->
     Stopping.
 
 %% @doc Kills the instance in its callback, and limits the time of the rest of its tree.
--spec kill(delete | deadline, supervision()) -> supervision().
+-spec kill(delete | deadline | stale, supervision()) -> supervision().
 kill(Why, S) ->
     %% The reaper lists the tree before its signal, and another callback could begin meanwhile.
     _ = [exit(Server, kill) || {_, Server, _, _} <- children(S)],
@@ -273,8 +273,8 @@ lacks_room(#supervision{save_error = Error}) ->
 -spec cause_of_exit(Reason :: term(), supervision()) -> term().
 cause_of_exit(_, #supervision{save_error = {error, Error}}) ->
     {paxos_kv, save_failed, Error};
-cause_of_exit(_, #supervision{killed_for = deadline}) ->
-    {paxos_kv, killed, deadline};
+cause_of_exit(_, #supervision{killed_for = Why}) when Why =:= deadline; Why =:= stale ->
+    {paxos_kv, killed, Why};
 cause_of_exit(Reason, _) ->
     Reason.
 
@@ -309,7 +309,7 @@ stages(#supervision{instance = Instance, reaper = Reaper, progress = Progress} =
     [{terminate, Instance} || is_pid(Reaper)] ++ [{message, N} || N <- Samples, N =/= none].
 
 %% @doc Returns the argument of kill/2 for the current or the last instance.
--spec killed_for(supervision()) -> delete | deadline | none.
+-spec killed_for(supervision()) -> delete | deadline | stale | none.
 killed_for(#supervision{killed_for = Why}) ->
     Why.
 

@@ -122,7 +122,8 @@ start_prefetched(Name, Table, Id, Prefetched) ->
 %% @doc Starts an entity. The host that has replied start_failed repeats the start itself.
 -spec start(atom(), binary()) -> ok | retry.
 start(Name, Id) ->
-    case paxos_kv_entity_route:request(self(), Name, start, Id, [], ?START_TIMEOUT) of
+    Options = #{pid => false},
+    case paxos_kv_entity_route:request(self(), Name, start, Id, [], Options, ?START_TIMEOUT) of
         {error, _, {long_callback, _, _}} ->
             retry;
         {error, Reason} when Reason =:= unavailable; Reason =:= indeterminate; Reason =:= busy ->

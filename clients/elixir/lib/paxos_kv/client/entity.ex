@@ -57,6 +57,15 @@ defmodule PaxosKV.Client.Entity do
   A reply without a save commits with the stored state. A callback that neither replies nor saves
   kills its instance.
 
+  ## Versions
+
+  When the shape of the state changes, raise the option `:version`, and give the option
+  `:migrations` a function for the previous version. `load/1` then returns the state in its new
+  shape:
+
+      {PaxosKV.Client.Entity,
+       name: :accounts, module: Account, version: 1, migrations: %{0 => &Account.from_version_0/1}}
+
   ## Other processes
 
   The option `:start` runs any OTP child, such as an `Agent` or a `Supervisor`, and stops it as a
@@ -69,8 +78,9 @@ defmodule PaxosKV.Client.Entity do
   ## Guarantees
 
   A stale instance can never overwrite the state of its successor, and a plain request is delivered
-  at most once. Two instances of an entity can overlap briefly, for example when a suspended machine
-  resumes, so a reply without a save can be stale. Pass `token/0` to other resources.
+  at most once. Every reply is linearizable: one without a save leaves only after a quorum has
+  confirmed that the instance has no successor. Two instances of an entity can still overlap
+  briefly, for example when a suspended machine resumes, so pass `token/0` to other resources.
 
   A host that is partitioned from the store stops its instances within 500 ms, and unsaved state is
   lost. The repository's `docs/reference/entities.md` has the guarantees and the limits.
@@ -97,11 +107,12 @@ defmodule PaxosKV.Client.Entity do
   @typedoc """
   Only after `:indeterminate`, `:expired` or `:full` may an instance have received the request.
 
-    * `:indeterminate` - the instance or its host exited, a save failed, or the time ran out
+    * `:indeterminate` - the instance or its host exited, the instance was stale, a save failed, or
+      the time ran out
     * `:expired` - the time of the call's key has passed, so the outcome of earlier attempts is
       unknown
     * `:not_repeatable` - the entity's host does not accept keyed calls: set `repeatable: true`
-    * `:key_reused` - the call has `compare: true`, and its key has the receipt of another request
+    * `:key_reused` - the key of the call has the receipt of another request
     * `:full` - the cluster has no room for the state; the request has not changed the saved state
     * `:unavailable` - no host accepted the request in time
     * `:busy` - the entity is overloaded, too many requests are waiting, or the VM is near its
@@ -109,6 +120,7 @@ defmodule PaxosKV.Client.Entity do
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large, or the state is too large for a keyed call
     * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
+    * `{:bad_request, text}` - a Go host has refused the request, for the reason in the text
     * `:unknown_request` - the entity's host has no handler for the cast
     * `:not_started` - this node has started no host of the kind, or it has stopped and no node
       has one
@@ -138,7 +150,7 @@ defmodule PaxosKV.Client.Entity do
   """
   @type once :: boolean | {binary, time | DateTime.t() | {:retention, pos_integer}}
 
-  @type call_options :: [timeout: timeout, cause: boolean, once: once, compare: boolean]
+  @type call_options :: [timeout: timeout, cause: boolean, once: once, stale: boolean]
 
   @typedoc "The name of a message, which a state can hold."
   @type ticket :: binary
@@ -159,6 +171,7 @@ defmodule PaxosKV.Client.Entity do
           | {:alarms, boolean}
           | {:repeatable, boolean}
           | {:version, non_neg_integer}
+          | {:migrations, %{non_neg_integer => (term -> term)}}
           | {:shutdown, pos_integer}
           | {:deadline, timeout}
           | {:mailbox, :next | :all | :selective}
@@ -181,6 +194,10 @@ defmodule PaxosKV.Client.Entity do
       (default `false`)
     * `:version` - a host does not start an entity whose state was saved with a higher version
       (default 0)
+    * `:migrations` - a map from earlier versions to a function from such a state to that of the
+      next version. They run before `init/1` in each start, until the entity saves. A version
+      without one keeps the state. An anonymous function becomes invalid when its module is
+      recompiled twice.
     * `:shutdown` - the milliseconds for a stopping host to move all its entities
       (default 10,000)
     * `:deadline` - kills an instance whose callback for a cast, an alarm or a message has run for
@@ -188,9 +205,7 @@ defmodule PaxosKV.Client.Entity do
     * `:mailbox` - the queued requests that are in the mailbox of an instance. With `:next`, each
       enters it when the callback of the previous one has returned. With `:all`, they enter it at
       once. `:selective` is like `:all`, and callbacks may take them with a `receive`, so an exit
-      signal loses them. The default is `:selective` if the entity's module has a `receive` for
-      casts or calls and no catch-all `receive`, and otherwise `:next`. A module of a script has no
-      file to inspect, and gets `:next`.
+      signal loses them (default `:next`).
     * `:interruptible` - an idle stop or a move does not wait until the mailbox is empty, so it also
       ends an endless chain of messages to `self()`. The messages that are left are lost (default
       `false`).
@@ -199,7 +214,7 @@ defmodule PaxosKV.Client.Entity do
   def child_spec(options) do
     keys =
       ~w(name module start idle remember alarms repeatable version shutdown deadline)a ++
-        ~w(mailbox interruptible)a
+        ~w(migrations mailbox interruptible)a
 
     options = Keyword.validate!(options, keys)
     {name, options} = Keyword.pop!(options, :name)
@@ -218,10 +233,14 @@ defmodule PaxosKV.Client.Entity do
   the entity moves. After `:indeterminate` one instance may have handled the request, and after any
   other error none has. To call without blocking, wrap this function in `Task.async/1`.
 
+  A reply without a save waits for a read of the store, which all waiting replies of the host share.
+  With `stale: true` it does not, and may come from an instance that has been replaced. Use that
+  option only for reads.
+
   With the option `:once` it is a keyed call, which is repeated through crashes, by default for
-  15 s. A repetition with the same key has no second effect, and returns the saved reply. If both
-  calls have `compare: true` and their requests differ, the later one returns `:key_reused` instead.
-  After `:expired` the outcome is unknown too.
+  15 s. A repetition with the same key has no second effect, and returns the saved reply. A call
+  with the same key and another request returns `:key_reused`. After `:expired` the outcome is
+  unknown too.
   """
   @spec call(atom, id, term, timeout | call_options) :: {:ok, term} | error
   def call(name, id, request, timeout_or_options \\ 5000)
@@ -240,7 +259,10 @@ defmodule PaxosKV.Client.Entity do
   @spec cast(atom, id, term, timeout | request_options) :: :ok | error
   defdelegate cast(name, id, message, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
-  @doc "Starts an entity unless it is running, and returns its current instance."
+  @doc """
+  Starts an entity unless it is running, and returns its instance, once a quorum has confirmed that
+  it has no successor.
+  """
   @spec start(atom, id, timeout | request_options) :: {:ok, pid} | error
   defdelegate start(name, id, timeout_or_options \\ 5000), to: :paxos_kv_entity
 
@@ -296,7 +318,8 @@ defmodule PaxosKV.Client.Entity do
   defdelegate hosts(name), to: :paxos_kv_entity
 
   @doc """
-  Returns the state that the calling entity saved last, or `default` if there is none.
+  Returns the state that the calling entity saved last, after any migrations, or `default` if there
+  is none.
 
   This function, `save/1`, `erase/0` and `token/0` also work in the child of a singleton. In any
   other process they raise the Erlang error `:not_an_entity`.
