@@ -31,6 +31,8 @@ type postOptions struct {
 
 // At delays a message until the clocks of a quorum have reached a time. Calculate that from
 // [Context.Now]. A message with a past or zero time is due at once.
+//
+// Such a message to the sender itself is a timer, which a delete of that entity drops.
 func At(t time.Time) PostOption { return func(o *postOptions) { o.at = t } }
 
 // After delays a message until up to 16 others have ended, for any receivers. A message also ends
@@ -46,9 +48,10 @@ func After(tickets ...Ticket) PostOption {
 // Messages are unordered, except for those that one handler posts to one receiver for the same
 // time, and with [After].
 //
-// The receiver's handler may run several times, until one run commits. An [Error] ends the message.
-// After any other failure it is repeated, with a delay that doubles from about 1 s to at most 1
-// min, and blocks only the messages that follow it.
+// The receiver's handler may run several times, until one run commits. An [Error] rejects the
+// message: its followers run, and it is kept for 30 days, in which an operator can list and retry
+// it with the command paxoskv entity. After any other failure it is repeated, with a delay that
+// doubles from about 1 s to at most 1 min, and blocks only the messages that follow it.
 //
 // If the message is invalid or exceeds a limit, the sender's handler fails with [ErrFailed].
 func (m Method[Q, R]) Post(c *Context, id string, request Q, options ...PostOption) Ticket {

@@ -232,9 +232,9 @@ func timerWaitsUntilFiredOrCanceled(t *testing.T, n *notes) {
 		early = n.run.Post(c, c.ID, 1, entity.At(at))
 		late = n.run.Post(c, c.ID, 2, entity.At(at.Add(time.Hour)), entity.After(early, ""))
 	}))
-	require.NoError(t, n.kind.Delete(n.ctx, n.on, "a"))
+	require.NoError(t, entitytest.Stop(n.ctx, n.on, n.kind.Kind, "a"))
 	pending := n.pendingFor("a")
-	require.Len(t, pending, 2, "timers outlast a delete")
+	require.Len(t, pending, 2, "timers outlast their instance")
 	require.Equal(t, "{run,2}", strings.ReplaceAll(term.Format(pending[1].Request), " ", ""))
 	require.Equal(t, entitytest.Message{Ticket: late, Request: pending[1].Request, At: at.Add(time.Hour), Follows: []entity.Ticket{early}}, pending[1])
 

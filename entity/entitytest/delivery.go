@@ -37,7 +37,7 @@ func (w *World) deliver(ctx context.Context, r handlerenv.Request) (reply term.R
 	defer cancel()
 	if r.IsDelete {
 		return nil, w.exclusively(ctx, a, func() error {
-			w.update(a, (*record).erase)
+			w.update(a, func(*record) { w.erase(a) })
 			return nil
 		})
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
+
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/messages"
@@ -22,15 +24,19 @@ type message struct {
 	isWaiting bool
 	// depth is the number of messages that have led to this one without a wait.
 	depth int
+	// isOwnTimer is set if its receiver has posted it with a time.
+	isOwnTimer bool
 }
 
 func receiverOf(t entitykey.Ticket) address { return address{string(t.Kind), t.ID} }
 
-// messageSet has the pending messages.
+// messageSet has the messages of a World.
 type messageSet struct {
-	// posted has them in the order of their posts.
+	// posted has the pending ones in the order of their posts.
 	posted   []*message
 	byTicket map[entitykey.Ticket]*message
+	// rejected has the rejected messages, which are not pending. It may include expired ones.
+	rejected []entitykey.Message
 }
 
 func (s *messageSet) add(m *message) {
@@ -47,6 +53,17 @@ func (s *messageSet) remove(t entitykey.Ticket) {
 	}
 }
 
+// dropTimers removes the timers that an entity has posted to itself.
+func (s *messageSet) dropTimers(a address) {
+	s.posted = slices.DeleteFunc(s.posted, func(m *message) bool {
+		isDropped := m.isOwnTimer && receiverOf(m.Ticket) == a
+		if isDropped {
+			delete(s.byTicket, m.Ticket)
+		}
+		return isDropped
+	})
+}
+
 func (s *messageSet) isBlocked(m *message) bool {
 	for earlier := range m.Earlier() {
 		if s.has(earlier) {
@@ -56,14 +73,15 @@ func (s *messageSet) isBlocked(m *message) bool {
 	return slices.ContainsFunc(m.Follows, s.has)
 }
 
-// commitMessages applies the cancellations and the posts of a handler. handled is the message of
-// that handler, or nil. It is called with mu held.
-func (w *World) commitMessages(e handlerenv.Effects, handled *message) {
+// commitMessages applies the cancellations and the posts of a sender's handler. handled is the
+// message of that handler, or nil. It is called with mu held.
+func (w *World) commitMessages(sender address, e handlerenv.Effects, handled *message) {
 	for _, t := range e.Canceled {
 		w.messages.remove(t)
 	}
 	for _, posted := range e.Posts {
 		m, a := &message{Message: posted, isWaiting: posted.At > w.now.UnixMilli()}, receiverOf(posted.Ticket)
+		m.isOwnTimer = m.IsTimerOf(etf.Atom(sender.kind), sender.id)
 		if handled != nil && !m.isWaiting {
 			m.depth = handled.depth + 1
 		}
@@ -115,7 +133,7 @@ func (w *World) runMessage(m *message) {
 	case hosting.IsFailure(result.Reply):
 		w.backOff(m, hosting.DescribeError(result.Reply))
 	default:
-		w.log.Warn(hosting.RejectedMessageLog, "kind", a.kind, "id", a.id, "err", result.Err)
+		w.log.Warn(hosting.RejectedMessageLog, "kind", a.kind, "id", a.id, "err", result.Err, "hint", "list it with entitytest.Rejected")
 	}
 }
 

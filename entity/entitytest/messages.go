@@ -23,7 +23,7 @@ var ErrNoMessage = errors.New("the message is not pending")
 
 var errStillPending = fmt.Errorf("%w: the message is due, but has not run; check its predecessors and its receiver", paxoskv.ErrIndeterminate)
 
-// Message is a message of entity.Method.Post that has not ended.
+// Message is a message of entity.Method.Post that is pending or rejected.
 type Message struct {
 	Ticket entity.Ticket
 	// Request is {Name, Argument}, with the name of the handler. term.Format prints it.
@@ -32,20 +32,18 @@ type Message struct {
 	At time.Time
 	// Follows has the tickets of entity.After.
 	Follows []entity.Ticket
-	// Failures counts the failed attempts, and Error is the beginning of the last one's cause.
+	// Failures counts the failed attempts, including a rejection. Error is the beginning of the
+	// last one's cause.
 	Failures int
 	Error    string
 }
 
 // Pending returns the messages to an entity that have not ended, including its timers, the earliest
 // first.
-func Pending(ctx context.Context, on entity.Local, kind entity.Kind, id string) (pending []Message, _ error) {
+func Pending(ctx context.Context, on entity.Local, kind entity.Kind, id string) ([]Message, error) {
 	a := address{kind.Name, id}
 	found, err := listMessages(ctx, on, a)
-	for i := range found {
-		pending = append(pending, describe(&found[i]))
-	}
-	return pending, a.wrap(err)
+	return describeAll(found), a.wrap(err)
 }
 
 func listMessages(ctx context.Context, on entity.Local, a address) ([]entitykey.Message, error) {
@@ -61,6 +59,13 @@ func listMessages(ctx context.Context, on entity.Local, a address) ([]entitykey.
 	return store.Pending(ctx, a.id)
 }
 
+func describeAll(found []entitykey.Message) (described []Message) {
+	for i := range found {
+		described = append(described, describe(&found[i]))
+	}
+	return described
+}
+
 func describe(m *entitykey.Message) Message {
 	described := Message{Ticket: entity.Ticket(m.String()), Request: m.Request, At: time.UnixMilli(m.At).UTC(),
 		Failures: int(m.Failures), Error: m.Error}
@@ -72,19 +77,27 @@ func describe(m *entitykey.Message) Message {
 
 // FireMessage ends the wait of a message for its time or its backoff, and waits for its handler,
 // for which the current time is at least that of the message. If the handler fails, the error is
-// entity.ErrFailed, and the message stays pending.
+// entity.ErrFailed, and the message stays pending. A rejection is no error; see [Rejected].
 //
 // The message still waits for its predecessors. The error is paxoskv.ErrIndeterminate if it has not
 // run by the deadline of ctx, or in a World, if it cannot run now.
 func FireMessage(ctx context.Context, on entity.Local, ticket entity.Ticket) error {
-	t, isTicket := entitykey.ParseTicket(string(ticket))
-	if !isTicket {
-		return fmt.Errorf("%w: %.64q is no ticket; pass a result of Post", paxoskv.ErrInvalidValue, ticket)
+	t, err := parseTicket(ticket)
+	if err != nil {
+		return err
 	}
 	if w, isWorld := on.(*World); isWorld {
 		return receiverOf(t).wrap(w.fireMessage(t))
 	}
 	return receiverOf(t).wrap(fireInCluster(ctx, on, t))
+}
+
+func parseTicket(ticket entity.Ticket) (entitykey.Ticket, error) {
+	t, isTicket := entitykey.ParseTicket(string(ticket))
+	if !isTicket {
+		return t, fmt.Errorf("%w: %.64q is no ticket; pass a result of Post", paxoskv.ErrInvalidValue, ticket)
+	}
+	return t, nil
 }
 
 func fireInCluster(ctx context.Context, on entity.Local, t entitykey.Ticket) error {

@@ -55,7 +55,15 @@ func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {
 	return time.UnixMilli(ms).In(h.world.Now().Location()), err
 }
 
-func (h *host) Erase(e handlerenv.Effects) error { return h.save(e, 0, (*record).erase) }
+func (h *host) Erase(e handlerenv.Effects) error {
+	return h.save(e.WithoutTimers(etf.Atom(h.kind), h.id), 0, func(*record) { h.world.erase(h.address) })
+}
+
+// erase deletes an entity with its alarm and its timers. It is called with mu held.
+func (w *World) erase(a address) {
+	w.recordOf(a).erase()
+	w.messages.dropTimers(a)
+}
 
 func (h *host) saveUnchanged(e handlerenv.Effects) error {
 	return h.save(e, len(h.record().state), func(*record) {})
@@ -64,7 +72,8 @@ func (h *host) saveUnchanged(e handlerenv.Effects) error {
 // save atomically changes the record, and commits the effects and the running keyed call or
 // message. stateBytes is the size of the state after the change.
 func (h *host) save(e handlerenv.Effects, stateBytes int, change func(*record)) (err error) {
-	if err := h.checkSave(e, stateBytes); err != nil {
+	s := h.saveOf(e)
+	if err := h.checkSave(s, stateBytes); err != nil {
 		return err
 	}
 	w, request := h.world, h.uncommitted
@@ -80,27 +89,35 @@ func (h *host) save(e handlerenv.Effects, stateBytes int, change func(*record)) 
 			handled = request.message
 			w.commitRequest(h.address, request, e.Reply)
 		}
-		w.commitMessages(e, handled)
+		if rejected, isRejected := s.Rejected(); isRejected {
+			w.messages.rejected = append(w.messages.rejected, rejected)
+		}
+		w.commitMessages(h.address, e, handled)
 	})
 	return err
 }
 
-// checkSave returns the error with which a cluster would refuse a save.
-func (h *host) checkSave(e handlerenv.Effects, stateBytes int) error {
+// saveOf returns what commits with the state of the running handler.
+func (h *host) saveOf(e handlerenv.Effects) *hosting.Save {
 	w := h.world
-	s := hosting.Save{Kind: etf.Atom(h.kind), ID: h.id, Effects: e, CanceledBytes: w.messageBytes}
+	s := &hosting.Save{Kind: etf.Atom(h.kind), ID: h.id, Effects: e, CanceledBytes: w.messageBytes}
 	switch request := h.uncommitted; {
 	case request == nil:
 	case request.message == nil:
 		s.CallKey, s.Fingerprint, s.ExpiresAt = request.key.ID, request.key.Fingerprint, request.key.ExpiresAt()
 	default:
-		s.Handled = &messages.Stored{Message: entitykey.Message{Ticket: request.message.Ticket}, Bytes: w.messageBytes(request.message.Ticket)}
+		s.Handled, s.Now = &messages.Stored{Message: request.message.Message, Bytes: w.messageBytes(request.message.Ticket)}, w.Now()
 	}
+	return s
+}
+
+// checkSave returns the error with which a cluster would refuse a save.
+func (h *host) checkSave(s *hosting.Save, stateBytes int) error {
 	writes, err := s.Writes()
 	if err != nil {
 		return err
 	}
-	if err := hosting.CheckSave(len(h.record().state), stateBytes, &writes, int(w.valueLimit.Load())); err != nil {
+	if err := hosting.CheckSave(len(h.record().state), stateBytes, &writes, int(h.world.valueLimit.Load())); err != nil {
 		return fmt.Errorf("cannot save the state: %w", err)
 	}
 	return nil

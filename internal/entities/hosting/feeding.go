@@ -28,12 +28,15 @@ const (
 	// messageLogInterval is the minimum time between two log lines about failed messages, and
 	// between two about rejected ones.
 	messageLogInterval = time.Second
+	// refusalMemory is how long a refusal of a full cluster affects rejections. It exceeds the
+	// longest backoff, so it covers the next attempt of a message whose rejection was refused.
+	refusalMemory = 3 * time.Minute
 )
 
 // The log lines about messages.
 const (
 	FailedMessageLog   = "message failed, and will be repeated"
-	RejectedMessageLog = "entity has rejected a message, which is not repeated"
+	RejectedMessageLog = "entity has rejected a message, which is kept for 30 days"
 )
 
 // Messages returns the messages of the kind, for users' tests.
@@ -134,6 +137,14 @@ func (h *Host) onMessageFailed(t entitykey.Ticket, cause string) messages.Outcom
 func (h *Host) onMessageRejected(t entitykey.Ticket, cause string) {
 	h.stats.RejectedMessages.Add(1)
 	if h.mayLog(RejectedMessageLog, messageLogInterval) {
-		h.log().Warn(RejectedMessageLog, "id", t.ID, "err", cause, "ticket", t.String())
+		h.log().Warn(RejectedMessageLog, "id", t.ID, "err", cause, "ticket", t.String(),
+			"hint", "list it with paxoskv entity "+h.label+" --rejected, and retry or drop it")
 	}
+}
+
+// mayLackRoom reports whether the cluster may refuse a save that grows the data. It takes the mutex.
+func (h *Host) mayLackRoom() bool {
+	h.mu.Lock()
+	defer h.unlock()
+	return time.Since(h.lastFull) < refusalMemory || h.store.Driver.IsShortOfRoom()
 }

@@ -3,6 +3,7 @@ package hosting
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -37,6 +38,11 @@ type Save struct {
 	ExpiresAt            int64
 	// Handled is the running message, or nil.
 	Handled *messages.Stored
+	// Now and Node are the time and the place of its attempt. If LacksRoom is set, its rejection
+	// does not grow the stored data, so that a full cluster accepts it.
+	Now       time.Time
+	Node      string
+	LacksRoom bool
 	// CanceledBytes returns the size of a canceled message's value. If it is nil, only the store
 	// counts those values.
 	CanceledBytes func(entitykey.Ticket) int
@@ -54,22 +60,54 @@ func (s *Save) Writes() (w fenced.Writes, _ error) {
 		key := entitykey.FingerprintKey(s.Kind, s.ID, s.CallKey, s.ExpiresAt)
 		w.AddReceipt(key, []byte(s.Fingerprint), entitykey.FingerprintExpiresAt(s.ExpiresAt))
 	}
-	if m := s.Handled; m != nil {
-		w.Consume(m.Ticket, m.Rev, m.Bytes)
+	if s.Handled != nil {
+		s.endHandled(&w)
 	}
 	for i := range s.Posts {
-		w.Post(&s.Posts[i])
+		m := &s.Posts[i]
+		w.Post(m)
+		if m.IsTimerOf(s.Kind, s.ID) {
+			w.SetTimer(m.Ticket)
+		}
 	}
 	for _, t := range s.Canceled {
 		switch {
 		case s.Handled != nil && t == s.Handled.Ticket: // a timer may cancel itself
+			continue
 		case s.CanceledBytes == nil:
 			w.Cancel(t, 0)
 		default:
 			w.Cancel(t, s.CanceledBytes(t))
 		}
+		w.EndTimer(t)
 	}
 	return w, nil
+}
+
+// endHandled consumes the running message, and keeps it under another key if it is rejected.
+func (s *Save) endHandled(w *fenced.Writes) {
+	m := s.Handled
+	w.Consume(m.Ticket, m.Rev, m.Bytes)
+	if m.IsTimer || m.At > s.Now.UnixMilli() { // a test that fires a timer early resets IsTimer
+		w.EndTimer(m.Ticket)
+	}
+	rejected, isRejected := s.Rejected()
+	if !isRejected {
+		return
+	}
+	value := rejected.Value()
+	if s.LacksRoom {
+		value = rejected.ValueWithin(m.Bytes)
+	}
+	w.KeepRejected(m.Ticket, value, s.Now.Add(entitykey.RejectedRetention).UnixMilli())
+}
+
+// Rejected returns the running message as it is kept, if the reply rejects it.
+func (s *Save) Rejected() (_ entitykey.Message, isRejected bool) {
+	if s.Handled == nil || resultOfReply(s.Reply) != status.ResultRejected {
+		return entitykey.Message{}, false
+	}
+	return s.Handled.Rejected(DescribeError(s.Reply), s.Now.UnixMilli(), s.Node), true
 }
 
 // CheckSave returns ErrTooLarge if a save exceeds a limit. stored and next are the sizes of the

@@ -66,10 +66,10 @@ func (t *typedInstance) writeAlone(state term.Raw, alarm *time.Time, w fenced.Wr
 	return t.commit(state, alarm, w)
 }
 
-// Erase removes the state and the alarm, after the saves of earlier handlers.
+// Erase removes the state, the alarm and the timers, after the saves of earlier handlers.
 func (t *typedInstance) Erase(e handlerenv.Effects) error {
 	t.liftDeadline()
-	w, err := t.writesOf(e)
+	w, err := t.writesOf(e.WithoutTimers(t.host.kind, t.entity.id))
 	if err == nil {
 		err = t.Flush(t.ctx)
 	}
@@ -119,7 +119,8 @@ func (t *typedInstance) writesOf(e handlerenv.Effects) (fenced.Writes, error) {
 		s.CallKey, s.ExpiresAt = a.Key.ID, max(a.Key.ExpiresAt(), h.now().Add(entitykey.ClockMargin).UnixMilli())
 		s.Fingerprint = a.Key.Fingerprint
 	default:
-		s.Handled = &a.hold.message
+		s.Handled, s.Now, s.Node = &a.hold.message, h.now(), h.store.Node().Name()
+		s.LacksRoom = resultOfReply(e.Reply) == status.ResultRejected && h.mayLackRoom()
 	}
 	w, err := s.Writes()
 	if expiresAt := s.ExpiresAt; s.CallKey != "" {

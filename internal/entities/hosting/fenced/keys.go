@@ -8,6 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // keys is the part of the store that records use. Tests wrap it to lose replies.
@@ -17,7 +18,11 @@ type keys interface {
 	put(ctx context.Context, key, value etf.Term) (bucket.Answer, error)
 	// swap deletes the key if value is nil.
 	swap(ctx context.Context, key etf.Term, rev paxos.Rev, value etf.Term) (bucket.Answer, error)
+	// remove deletes a key, whatever its rev is.
+	remove(ctx context.Context, key etf.Term) error
 	commit(ctx context.Context, steps []bucket.Step) error
+	// list returns the encoded keys with a prefix: at least those that exist throughout the call.
+	list(ctx context.Context, prefix etf.Term) ([]term.Raw, error)
 	// replica is Bucket.Replica.
 	replica(ctx context.Context, key etf.Term) *paxos.Entry
 }
@@ -49,6 +54,26 @@ func (k bucketKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, value
 		return bucket.Delete(ctx, k.bucket, bucket.Query{Key: key}, rev)
 	}
 	return bucket.Swap(ctx, k.bucket, bucket.Query{Key: key, Value: value}, rev)
+}
+
+func (k bucketKeys) remove(ctx context.Context, key etf.Term) error {
+	_, err := bucket.DeleteIf(ctx, k.bucket, bucket.Query{Key: key}, bucket.Condition{})
+	return err
+}
+
+// list reads the sorted indexes of the members, so other keys do not add to its cost.
+func (k bucketKeys) list(ctx context.Context, prefix etf.Term) (keys []term.Raw, _ error) {
+	some, err := bucket.WithPrefix(prefix)
+	if err != nil {
+		return nil, err
+	}
+	for e, err := range bucket.Range(ctx, k.bucket, some.WithoutValues(), "", 0) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, bucket.TermOf(e.Key))
+	}
+	return keys, nil
 }
 
 func (k bucketKeys) commit(ctx context.Context, steps []bucket.Step) error {

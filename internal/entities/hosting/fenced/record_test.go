@@ -27,6 +27,12 @@ type memoryKeys struct {
 	// lose, if set, is called instead of the next swap, which is then indeterminate. It may apply
 	// the swap.
 	lose func(apply func())
+	// keys has the encoding of each key that was ever set.
+	keys map[string]term.Raw
+	// beforeList, if set, is called before the next listing.
+	beforeList func()
+	// refusesRemovals makes remove fail, as at the end of a mandate.
+	refusesRemovals bool
 }
 
 func (m *memoryKeys) get(_ context.Context, key etf.Term) (bucket.Answer, error) {
@@ -70,6 +76,28 @@ func (m *memoryKeys) swap(ctx context.Context, key etf.Term, rev paxos.Rev, valu
 	return m.set(key, value), nil
 }
 
+func (m *memoryKeys) remove(_ context.Context, key etf.Term) error {
+	if m.refusesRemovals {
+		return status.ErrErased
+	}
+	m.set(key, nil)
+	return nil
+}
+
+func (m *memoryKeys) list(_ context.Context, prefix etf.Term) (found []term.Raw, _ error) {
+	if before := m.beforeList; before != nil {
+		m.beforeList = nil
+		before()
+	}
+	hasPrefix, err := term.Prefix(prefix)
+	for name, key := range m.keys {
+		if _, exists := m.entries[name]; exists && hasPrefix(string(key)) {
+			found = append(found, key)
+		}
+	}
+	return found, err
+}
+
 // commit applies a transaction. If it is lost, lose may apply it.
 func (m *memoryKeys) commit(ctx context.Context, steps []bucket.Step) error {
 	if lose := m.lose; lose != nil {
@@ -103,6 +131,7 @@ func (m *memoryKeys) set(key, value etf.Term) bucket.Answer {
 	m.counter++
 	e := paxos.Entry{Rev: paxos.Rev{Counter: m.counter}, Value: paxos.Value(encoded(value))}
 	m.entries[term.Format(key)] = e
+	m.keys[term.Format(key)], _ = term.Key(key)
 	if value == nil {
 		delete(m.entries, term.Format(key))
 	}
@@ -117,7 +146,9 @@ func encoded(v any) term.Raw {
 	return raw
 }
 
-func newKeys() *memoryKeys { return &memoryKeys{entries: make(map[string]paxos.Entry)} }
+func newKeys() *memoryKeys {
+	return &memoryKeys{entries: make(map[string]paxos.Entry), keys: make(map[string]term.Raw)}
+}
 
 // mandate puts the key of a new host, which knows no other hosts.
 func (m *memoryKeys) mandate(t *testing.T, singleton bool) *Records {

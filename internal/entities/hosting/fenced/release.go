@@ -21,15 +21,17 @@ func (r *Record) Release(to etf.Atom) error {
 	return r.records.throttled(func() error { return r.replaceOwner(to, true) })
 }
 
-// Delete deletes a record that the instance has claimed, and then its hints.
+// Delete deletes a record that the instance has claimed, and then its hints and its timers.
 func (r *Record) Delete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := r.records.throttled(func() error { return r.replaceOwner(entitykey.Idle, false) })
-	if err == nil {
-		r.discardAlarmHint(r.saved.Alarm)
-	}
-	return err
+	return r.dropTimersAfter(func(bool) error {
+		err := r.records.throttled(func() error { return r.replaceOwner(entitykey.Idle, false) })
+		if err == nil {
+			r.discardAlarmHint(r.saved.Alarm)
+		}
+		return err
+	})
 }
 
 // Disown releases a record that names the mandate although the entity is absent, as after a

@@ -1,7 +1,9 @@
 package fenced
 
 import (
+	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/node/tracing"
@@ -12,15 +14,21 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// Commit replaces the state and changes the alarm, or removes both if state is nil. With further
-// writes it is a transaction, whose failure may give the record a new rev. It is traced as a child
-// of span, which may be nil.
+// Commit replaces the state and changes the alarm. If state is nil, it removes both, and drops the
+// timers. With further writes it is a transaction, whose failure may give the record a new rev. It
+// is traced as a child of span, which may be nil.
 func (r *Record) Commit(state term.Raw, change AlarmChange, w Writes, span *tracing.RequestSpan) error {
-	return r.change(span, func() error {
+	save := func() error {
 		if w.IsEmpty() {
 			return r.write(r.contentOf(state, change), entitykey.Failure{})
 		}
 		return r.transact(r.contentOf(state, change), w)
+	}
+	return r.change(span, func() error {
+		if state != nil || r.saved.State == nil { // a record without state has no timers
+			return save()
+		}
+		return r.dropTimersAfter(func(bool) error { return save() })
 	})
 }
 
@@ -41,17 +49,35 @@ func (r *Record) transact(next entitykey.Content, w Writes) error {
 	}
 	steps = append(steps, bucket.Step{Kind: txn.IfRev, Query: bucket.Query{Key: key}, Rev: r.rev})
 	steps = append(steps, bucket.Step{Kind: txn.Set, Query: bucket.Query{Key: key, Value: next.Value(r.records.mandate.Owner.Term())}})
-	if err := r.commitSteps(append(steps, w.steps...)); err != nil {
+	if err := r.commitWithTimers(append(steps, w.steps...), w.setTimers); err != nil {
 		return err
 	}
 	for _, f := range w.onCommit {
 		f()
+	}
+	if len(w.endedTimers) > 0 { // it overlaps the read, and is awaited so that a clean stop leaves no key
+		var unindexing sync.WaitGroup
+		unindexing.Go(func() { r.records.unindex(w.endedTimers) })
+		defer unindexing.Wait()
 	}
 	if err := r.adoptRev(next); err != nil {
 		return status.Indeterminate(err)
 	}
 	r.replaceAlarmHint(old, paxos.Rev{})
 	return nil
+}
+
+// commitWithTimers is commitSteps for a transaction that may post timers. It first puts their index
+// keys, for which the transaction has too few steps, and deletes them if it definitely fails.
+func (r *Record) commitWithTimers(steps []bucket.Step, timers []entitykey.Ticket) error {
+	err := r.records.index(timers)
+	if err == nil {
+		err = r.commitSteps(steps)
+	}
+	if err != nil && !errors.Is(err, status.ErrIndeterminate) {
+		r.records.unindex(timers)
+	}
+	return err
 }
 
 // commitSteps repeats an indeterminate transaction, of which the condition on the record lets at

@@ -21,6 +21,8 @@ type Writes struct {
 	Size txn.Size
 	// LongestKey is the size of the longest encoded key.
 	LongestKey int
+	// setTimers need their index keys before the transaction, and endedTimers lose them after it.
+	setTimers, endedTimers []entitykey.Ticket
 	// onCommit has the functions of OnCommit.
 	onCommit []func()
 }
@@ -49,8 +51,17 @@ func (w *Writes) add(s bucket.Step, key, value etf.Term) {
 // AddReceipt creates the receipt of a keyed call or its fingerprint, which expires at a time in
 // Unix milliseconds.
 func (w *Writes) AddReceipt(key etf.Term, content []byte, expiresAt int64) {
+	w.createUntil(key, content, expiresAt)
+}
+
+// KeepRejected creates the key of a rejected message, which expires like a receipt.
+func (w *Writes) KeepRejected(t entitykey.Ticket, value etf.Term, expiresAt int64) {
+	w.createUntil(t.RejectedKey(), value, expiresAt)
+}
+
+func (w *Writes) createUntil(key, value etf.Term, expiresAt int64) {
 	deadline := []paxos.Tie{{Kind: paxos.TieTime, Deadline: expiresAt}}
-	w.add(bucket.Step{Kind: txn.Create, Query: bucket.Query{Ties: deadline}}, key, content)
+	w.add(bucket.Step{Kind: txn.Create, Query: bucket.Query{Ties: deadline}}, key, value)
 }
 
 // Post creates a message.
@@ -68,6 +79,15 @@ func (w *Writes) Cancel(t entitykey.Ticket, valueBytes int) {
 	w.Size.Counted += valueBytes
 }
 
+// SetTimer marks a posted message as a timer of the record's entity. The commit must save a state.
+func (w *Writes) SetTimer(t entitykey.Ticket) {
+	encoded, _ := term.Key(t.TimerKey()) // it is a term
+	w.setTimers, w.LongestKey = append(w.setTimers, t), max(w.LongestKey, len(encoded))
+}
+
+// EndTimer marks a consumed or canceled message as one that may be such a timer.
+func (w *Writes) EndTimer(t entitykey.Ticket) { w.endedTimers = append(w.endedTimers, t) }
+
 // OnCommit adds a function that is called as soon as the transaction is known to have committed.
 // It must not use the Record.
 func (w *Writes) OnCommit(f func()) { w.onCommit = append(w.onCommit, f) }
@@ -75,5 +95,6 @@ func (w *Writes) OnCommit(f func()) { w.onCommit = append(w.onCommit, f) }
 // Append adds the writes of a later handler.
 func (w *Writes) Append(later Writes) {
 	w.steps, w.onCommit = append(w.steps, later.steps...), append(w.onCommit, later.onCommit...)
+	w.setTimers, w.endedTimers = append(w.setTimers, later.setTimers...), append(w.endedTimers, later.endedTimers...)
 	w.Size, w.LongestKey = w.Size.Plus(later.Size), max(w.LongestKey, later.LongestKey)
 }
