@@ -170,14 +170,14 @@ func TestObsoleteHintsAreDeleted(t *testing.T) {
 	r := claimed(t, rs)
 	require.NoError(t, r.Commit(encoded(1), setAlarm(5), Writes{}, nil))
 	require.NoError(t, r.Commit(encoded(1), setAlarm(4), Writes{}, nil))
-	require.Len(t, m.entries, 4, "the host key, the record and two hints")
+	require.Len(t, m.byKey, 4, "the host key, the record and two hints")
 	require.NoError(t, r.Release(entitykey.Wanted))
 
 	swaps := m.swaps
 	r = claimed(t, rs)
 	require.Equal(t, swaps+1, m.swaps, "a move writes no hint")
 	require.NoError(t, r.Delete())
-	require.Len(t, m.entries, 1)
+	require.Len(t, m.byKey, 1)
 }
 
 func TestChangeOfAlarmKeepsVersion(t *testing.T) {

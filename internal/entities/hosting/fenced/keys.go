@@ -2,11 +2,13 @@ package fenced
 
 import (
 	"context"
+	"iter"
 
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -23,6 +25,8 @@ type keys interface {
 	commit(ctx context.Context, steps []bucket.Step) error
 	// list returns the encoded keys with a prefix: at least those that exist throughout the call.
 	list(ctx context.Context, prefix etf.Term) ([]term.Raw, error)
+	// entries is bucket.Entries.
+	entries(ctx context.Context, some *bucket.Selection) iter.Seq2[watch.Event, error]
 	// replica is Bucket.Replica.
 	replica(ctx context.Context, key etf.Term) *paxos.Entry
 }

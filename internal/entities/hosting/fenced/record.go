@@ -40,6 +40,8 @@ type Record struct {
 	saved entitykey.Content
 	// alarmHint and rememberedHint are the revs of the hints, if this instance has written them.
 	alarmHint, rememberedHint paxos.Rev
+	// previousOwner is the owner that the claim has replaced.
+	previousOwner entitykey.Owner
 	// span is the argument of the Commit in progress, or nil.
 	span *tracing.RequestSpan
 }
@@ -144,6 +146,7 @@ func (r *Record) tryClaim(known *paxos.Entry) (current *paxos.Entry, err error) 
 	switch {
 	case err == nil:
 		r.setSaved(a.Rev, previous.Content, begunAt)
+		r.previousOwner = previous.Owner
 		if r.records.mandate.Remember && !previous.IsWanted() { // a wanted entity has its hint
 			err = r.remember()
 		}

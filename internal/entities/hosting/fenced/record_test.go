@@ -3,6 +3,7 @@ package fenced
 import (
 	"context"
 	"errors"
+	"iter"
 	"testing"
 
 	"github.com/ergo-services/ergo/etf"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/paxos"
+	"github.com/paxoskv/paxoskv/internal/paxos/watch"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/internal/store/txn"
@@ -18,7 +20,7 @@ import (
 
 // memoryKeys is a store that can lose the result of a swap.
 type memoryKeys struct {
-	entries map[string]paxos.Entry
+	byKey   map[string]paxos.Entry
 	counter uint64
 	swaps   int
 	puts    int
@@ -36,7 +38,7 @@ type memoryKeys struct {
 }
 
 func (m *memoryKeys) get(_ context.Context, key etf.Term) (bucket.Answer, error) {
-	e, ok := m.entries[term.Format(key)]
+	e, ok := m.byKey[term.Format(key)]
 	if !ok {
 		return bucket.Answer{}, status.ErrNotFound
 	}
@@ -45,7 +47,7 @@ func (m *memoryKeys) get(_ context.Context, key etf.Term) (bucket.Answer, error)
 
 func (m *memoryKeys) revs(_ context.Context, keys []etf.Term) (revs []paxos.Rev, _ error) {
 	for _, key := range keys {
-		revs = append(revs, m.entries[term.Format(key)].Rev)
+		revs = append(revs, m.byKey[term.Format(key)].Rev)
 	}
 	return revs, nil
 }
@@ -91,11 +93,16 @@ func (m *memoryKeys) list(_ context.Context, prefix etf.Term) (found []term.Raw,
 	}
 	hasPrefix, err := term.Prefix(prefix)
 	for name, key := range m.keys {
-		if _, exists := m.entries[name]; exists && hasPrefix(string(key)) {
+		if _, exists := m.byKey[name]; exists && hasPrefix(string(key)) {
 			found = append(found, key)
 		}
 	}
 	return found, err
+}
+
+// entries finds no stored casts.
+func (*memoryKeys) entries(context.Context, *bucket.Selection) iter.Seq2[watch.Event, error] {
+	return func(func(watch.Event, error) bool) {}
 }
 
 // commit applies a transaction. If it is lost, lose may apply it.
@@ -120,7 +127,7 @@ func (m *memoryKeys) commit(ctx context.Context, steps []bucket.Step) error {
 }
 
 func (m *memoryKeys) replica(_ context.Context, key etf.Term) *paxos.Entry {
-	e, ok := m.entries[term.Format(key)]
+	e, ok := m.byKey[term.Format(key)]
 	if m.outdated != nil || !ok {
 		return m.outdated
 	}
@@ -130,10 +137,10 @@ func (m *memoryKeys) replica(_ context.Context, key etf.Term) *paxos.Entry {
 func (m *memoryKeys) set(key, value etf.Term) bucket.Answer {
 	m.counter++
 	e := paxos.Entry{Rev: paxos.Rev{Counter: m.counter}, Value: paxos.Value(encoded(value))}
-	m.entries[term.Format(key)] = e
+	m.byKey[term.Format(key)] = e
 	m.keys[term.Format(key)], _ = term.Key(key)
 	if value == nil {
-		delete(m.entries, term.Format(key))
+		delete(m.byKey, term.Format(key))
 	}
 	return bucket.Answer{Entry: e, Created: true}
 }
@@ -147,7 +154,7 @@ func encoded(v any) term.Raw {
 }
 
 func newKeys() *memoryKeys {
-	return &memoryKeys{entries: make(map[string]paxos.Entry), keys: make(map[string]term.Raw)}
+	return &memoryKeys{byKey: make(map[string]paxos.Entry), keys: make(map[string]term.Raw)}
 }
 
 // mandate puts the key of a new host, which knows no other hosts.

@@ -12,7 +12,7 @@ import (
 
 // Release replaces the owner of a record that the instance has claimed. It waits for a save in
 // progress.
-func (r *Record) Release(to etf.Atom) error {
+func (r *Record) Release(to etf.Term) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rev.IsZero() {
@@ -54,7 +54,7 @@ func (r *Record) Disown(to etf.Atom) {
 // replaceOwner swaps the owner, and deletes an idle record without state. keep selects whether the
 // content stays, including one that an operator has restored. After an error the record has another
 // owner, is freed with the host key, or is disowned by its next request.
-func (r *Record) replaceOwner(to etf.Atom, keep bool) error {
+func (r *Record) replaceOwner(to etf.Term, keep bool) error {
 	for rev, content := r.rev, r.saved; ; {
 		value := content.Value(to)
 		if !keep || to == entitykey.Idle && content.State == nil {

@@ -22,8 +22,8 @@ func setTimer(r *Record) error {
 
 func (m *memoryKeys) requireTimer(t *testing.T, isPending, isIndexed bool) {
 	t.Helper()
-	_, hasMessage := m.entries[term.Format(timer.Key())]
-	_, hasIndexKey := m.entries[term.Format(timer.TimerKey())]
+	_, hasMessage := m.byKey[term.Format(timer.Key())]
+	_, hasIndexKey := m.byKey[term.Format(timer.TimerKey())]
 	require.Equal(t, isPending, hasMessage, "the message")
 	require.Equal(t, isIndexed, hasIndexKey, "the index key")
 }

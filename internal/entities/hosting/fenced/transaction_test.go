@@ -37,7 +37,7 @@ func TestEqualValueDoesNotProveCommit(t *testing.T) {
 	m, commits := newKeys(), 0
 	rs := m.mandate(t, false)
 	r := claimedWithState(t, rs)
-	m.lose = func(func()) { m.set(rs.key("id"), term.Raw(m.entries[term.Format(rs.key("id"))].Value)) } // an abort
+	m.lose = func(func()) { m.set(rs.key("id"), term.Raw(m.byKey[term.Format(rs.key("id"))].Value)) } // an abort
 	err := r.CommitUnchanged(receiptOf(rs, "key", &commits), nil)
 	require.ErrorIs(t, err, status.ErrIndeterminate, "an aborted commit has counted as a success")
 	require.Zero(t, commits)
@@ -66,9 +66,9 @@ func TestHintCommitsWithItsAlarm(t *testing.T) {
 	}
 	require.NoError(t, r.Commit(encoded("first"), at(5), Writes{}, nil))
 	hintKey := func() string { return term.Format(r.Meta().Alarm.Hint("id").Key(rs.mandate.Kind)) }
-	old, keys := hintKey(), len(m.entries)
-	m.lose = func(func()) { require.Len(t, m.entries, keys, "a hint precedes its transaction") }
+	old, keys := hintKey(), len(m.byKey)
+	m.lose = func(func()) { require.Len(t, m.byKey, keys, "a hint precedes its transaction") }
 	require.NoError(t, r.Commit(encoded("second"), at(7), receiptOf(rs, "key", new(int)), nil))
-	require.Contains(t, m.entries, hintKey(), "an alarm has no hint")
-	require.NotContains(t, m.entries, old)
+	require.Contains(t, m.byKey, hintKey(), "an alarm has no hint")
+	require.NotContains(t, m.byKey, old)
 }
