@@ -122,7 +122,7 @@ func checkFiredMessages(t *testing.T, e *beam.Node) {
 		{`Clock = Timer(<<"clock">>, {run, fun() -> paxos_kv_entity:save(paxos_kv_entity:now() - Far + 1) end}),
 			[Pending(<<"clock">>), Fire(Clock), Stored(<<"clock">>), Fire(Clock)]`, "[1,ok,1,{error,no_message}]"},
 		{`Fire(Timer(<<"exits">>, {run, fun() -> paxos_kv_entity:save(1), exit(afterwards) end}))`, "ok"},
-		{`Fire(Timer(<<"rejects">>, {run, fun() -> {error, closed} end}))`, "ok"},
+		{`Fire(Timer(<<"rejects">>, {run, fun() -> paxos_kv_entity:reject(closed) end}))`, "ok"},
 		{`Fire(Timer(<<"fails">>, {run, fun() -> {error, bad_request} end}))`, `{error,{failed,<<"{error,bad_request}">>}}`},
 		{`lists:usort([{Id, R} || #{id := Id, reason := R} <- tally:seen({[entity, message_failed], #{}})])`,
 			`[{<<"fails">>,{error,bad_request}}]`},
@@ -139,8 +139,6 @@ func checkSaveInTerminate(t *testing.T, e *beam.Node) {
 		end,
 		Deep = fun Deep(0) -> paxos_kv_entity:save(1); Deep(N) -> lists:map(Deep, [N - 1]) end, ok`)
 	beam.Evals(t, e, [][2]string{
-		{`Crash(<<"unchanged">>, fun() -> paxos_kv_entity:save(0) end)`, "{1,0}"},
-		{`tally:seen("killing.*unchanged")`, "[]"},
 		{`Crash(<<"shallow">>, fun paxos_kv_entity:erase/0)`, "{1,0}"},
 		{`Crash(<<"deep">>, fun() -> Deep(30) end)`, "{1,0}"},
 		{`Attempt(mailed, <<"deep call">>, {run, fun() -> Raised(fun() -> Deep(30) end) end})`, "{ok,{missing_option,reply}}"},

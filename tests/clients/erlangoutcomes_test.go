@@ -23,53 +23,25 @@ func TestErlangKeyedCallsAndMessagesCommitOnlyTheirOutcome(t *testing.T) {
 			Saving = fun(State) -> fun() -> paxos_kv_entity:save(State) end end,
 			Saved = fun(Id) -> element(2, element(2, Record(mailed, Id))) end, ok`)
 		for name, check := range map[string]func(*testing.T, *beam.Node){
-			"stop with a reply":  checkStopWithReply,
-			"saves in terminate": checkSavesInTerminateCommitTogether,
-			"until":              checkUntilInMailbox,
-			"old caller":         checkRefusalOfOldCaller,
+			"stop with a reply": checkStopWithReply,
+			"until":             checkUntilInMailbox,
+			"old caller":        checkRefusalOfOldCaller,
 		} {
 			t.Run(name, func(t *testing.T) { check(t, e) })
 		}
 	})
 }
 
-// The save of terminate/2 commits with the receipt or the end of the message, or not at all.
+// A gen_server sends the reply of a stop after terminate/2, so a change there cannot commit with it.
 func checkStopWithReply(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
-		{`[Attempt(mailed, <<"keyed">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{ok,bye},{ok,bye}]"},
-		{`Saved(<<"keyed">>)`, "7"},
-		{`[Fire(Timer(<<"message">>, Closing(ok, Saving(7)))), Saved(<<"message">>)]`, "[ok,7]"},
-		// A failure has no effect in the state, so its message remains.
-		{`Failing = Timer(<<"failure">>, Closing({error, bad_request}, Saving(7))),
-			[element(1, Fire(Failing)), Pending(<<"failure">>), Saved(<<"failure">>)]`, "[error,1,7]"},
-		{`Dies = fun() -> paxos_kv_entity:save(7), exit(self(), kill) end,
-			[Attempt(mailed, <<"killed">>, R) || R <- [Closing(bye, Dies), add_in_memory]]`, "[{error,indeterminate},{ok,1}]"},
-		{`[Attempt(mailed, <<"large">>, R) || R <- [Closing(bye, Saving(<<0:1000000/unit:8>>)), add_in_memory]]`,
-			"[{error,too_large},{ok,1}]"},
-		// No reply follows a crash, so its save must not return.
-		{`Attempt(mailed, <<"crashed">>, {run, fun() -> put(terminate, Saving(7)), exit(normal) end})`, "{error,indeterminate}"},
-		{`length(tally:seen("killing.*crashed.*terminate cannot change the state"))`, "1"},
-		{`tally:host(children, fun(Id) -> #{id => Id, start => {gen_server, start_link, [tally, Id, []]}} end, #{repeatable => true}),
-			[Attempt(children, <<"a">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{ok,bye},{ok,bye}]"},
-		{`Call(children, <<"a">>, count)`, "{ok,7}"},
-	})
-}
-
-// Each save of terminate/2 sees the earlier ones.
-func checkSavesInTerminateCommitTogether(t *testing.T, e *beam.Node) {
-	e.Eval(`Earlier = Timer(<<"several">>, add),
-		Several = fun() ->
-			{Tickets, Messages} = lists:unzip([paxos_kv_entity:message(mailed, <<"several">>, R, #{at => Far}) || R <- [a, b]]),
-			ok = paxos_kv_entity:erase(#{cancel => Earlier}),
-			Erased = paxos_kv_entity:load(erased),
-			ok = paxos_kv_entity:save(1, #{alarm => Far, post => Messages}),
-			ok = paxos_kv_entity:save({Erased, paxos_kv_entity:load(none), paxos_kv_entity:alarm() - Far},
-				#{cancel => [Earlier, hd(Tickets)]})
-		end, ok`)
-	beam.Evals(t, e, [][2]string{
-		{`Attempt(mailed, <<"several">>, Closing(bye, Several))`, "{ok,bye}"},
-		{`{Saved(<<"several">>), Run(<<"several">>, fun paxos_kv_entity:alarm/0) - Far}`, "{{erased,1,0},0}"},
-		{`[R || #{request := R} <- element(2, paxos_kv_entity_testing:pending(mailed, <<"several">>))]`, "[b]"},
+		{`[Attempt(mailed, <<"keyed">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{error,indeterminate},{ok,1}]"},
+		{`length(tally:seen("killing.*keyed.*save in that callback"))`, "1"},
+		{`[element(1, Fire(Timer(<<"message">>, Closing(ok, Saving(7))))), Pending(<<"message">>), Saved(<<"message">>)]`, "[error,1,0]"},
+		{`[Fire(Timer(<<"unchanged">>, Closing(ok, Saving(0)))), Pending(<<"unchanged">>)]`, "[ok,0]"},
+		{`SavesFirst = {stop, normal, fun() -> put(terminate, Saving(7)), paxos_kv_entity:save(1, #{reply => bye}) end},
+			[Attempt(mailed, <<"saved">>, SavesFirst), Saved(<<"saved">>)]`, "[{ok,bye},7]"},
+		{`[Call(mailed, <<"plain">>, Closing(bye, Saving(7))), Saved(<<"plain">>)]`, "[{ok,bye},7]"},
 	})
 }
 

@@ -17,7 +17,7 @@ handle_call({act, #{note := Note, crashes := Crashes} = Action}, _, {Id, _} = S)
     case {counter:is_on({handler_fails, Label}), counter:is_on({handler_missing, Label}), Action} of
         {true, _, _} -> {reply, {error, {failed, <<"no_database">>}}, S};
         {_, true, _} -> {reply, {error, unknown_request}, S};
-        {_, _, #{rejects := true}} -> {reply, {error, declined}, S};
+        {_, _, #{rejects := true}} -> {reply, paxos_kv_entity:reject(declined), S};
         _ ->
             try
                 act(Action, S)

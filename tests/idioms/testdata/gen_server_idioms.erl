@@ -383,6 +383,7 @@ signals() ->
 stops() ->
     [#{name => "stop with a reply",
        want => {bye, normal, normal},
+       repeatable => {[keyed, message], "Save after a stop", [killed]},
        run => fun(S) ->
            Monitor = watch_terminate(S),
            Reply = call(S, fun(_, []) ->
@@ -437,7 +438,6 @@ stops() ->
      #{name => "a crash in a call",
        want => {{exit, failure}, failure, failure},
        differs => {always, "Failed call", {{error, indeterminate}, failure, failure}},
-       repeatable => {[keyed, message], "Save after a crash", [killed]},
        run => fun(S) ->
            Monitor = watch_terminate(S),
            Result = call(S, fun(_, []) ->
@@ -445,6 +445,17 @@ stops() ->
                exit(failure)
            end),
            {Result, reported(), exit_reason(Monitor)}
+       end},
+     #{name => "a save after a crash",
+       want => [outdated],
+       differs => {always, "Save after a crash", refused},
+       run => fun(S) ->
+           cast(S, fun([]) ->
+               scripted_server:on_terminate(fun(_) -> report(S, idiom:save([outdated])) end),
+               midway(S),
+               exit(failure)
+           end),
+           reported()
        end},
      #{name => "requests behind a stop",
        want => {exit, noproc},

@@ -210,5 +210,6 @@ save(State) ->
     try paxos_kv_entity:save(State) of
         ok -> State
     catch
-        error:not_an_entity -> State
+        error:not_an_entity -> State;
+        error:{save_after_crash, _} -> refused
     end.

@@ -79,6 +79,8 @@ on_event(committed, A) ->
     {continues, A#attempt{phase = committed}};
 on_event({replied, Reply}, A) ->
     finish(success(Reply, A), count(paxos_kv_entity_meter:reply_result({ok, Reply}), A));
+on_event({rejected, _} = Rejection, A) ->
+    finish({ok, Rejection}, count(rejected, A));
 on_event({refused, Reply}, A) ->
     finish({refused, term_to_binary(Reply)}, count(failed, A));
 on_event({failed, Reply}, #attempt{type = message} = A) ->
@@ -89,8 +91,6 @@ on_event(rested, A) ->
 
 success(Reply, #attempt{type = once}) ->
     {ok, term_to_binary(Reply)};
-success({error, Reason}, _) ->
-    {ok, {rejected, Reason}};
 success(_, _) ->
     {ok, handled}.
 

@@ -3,16 +3,16 @@
 %% Between two callbacks, the instance reads the receipt or the message, and then sends the call to
 %% itself. It has one attempt at a time, from that read until the commit, so a duplicate finds the
 %% result of its original. A debug function marks the callback, whose first save commits the
-%% attempt. After a reply without a save, that function commits it with the stored state, or with
-%% the saves of terminate/2 in paxos_kv_entity_held.
+%% attempt. After a reply without a save, that function commits it with the stored state.
 %%
 %% The reply goes to an alias of the instance, because OTP sends it before that commit. The slot
 %% gets `{Tag, Event}': see paxos_kv_entity_attempt.
 -module(paxos_kv_entity_handling).
 
 -export([offer/3,
-         steps/2,
+         steps/3,
          note_save/2,
+         note_rejection/1,
          withdraw/1,
          message_time/0]).
 
@@ -36,13 +36,17 @@
     slot :: slot(),
     alias :: reference(),
     method :: atom(),
-    subject :: {once, paxos_kv_entity_receipt:receipt()} | {message, key(), paxos_kv:rev()},
+    subject ::
+        {once, paxos_kv_entity_receipt:receipt()} |
+        {message, key(), {paxos_kv_entity_message:value(), paxos_kv:rev()}},
     %% The last monotonic time at which a keyed call may begin, in milliseconds, and its timer.
     until = none :: {integer(), reference()} | none,
     %% The options are those of the save that has committed the attempt.
     phase = sent :: sent | running | {committed, Options :: map()},
     %% The options of the last save that has returned old_hosts.
-    unsaved = none :: map() | none
+    unsaved = none :: map() | none,
+    %% The results of paxos_kv_entity:reject/1 in the callback.
+    rejections = #{} :: #{{error, term()} => true}
 }).
 
 %% The longest time that a timer accepts on every platform, in milliseconds.
@@ -73,8 +77,8 @@ admit({once, Receipt, Request}, Slot) ->
     end;
 admit({message, Key, Ended}, Slot) ->
     case paxos_kv_entity_message:check(Key, Ended) of
-        {ok, #{request := Request}, Rev} ->
-            call_self(Request, {message, Key, Rev}, infinity, Slot);
+        {ok, #{request := Request} = Value, Rev} ->
+            call_self(Request, {message, Key, {Value, Rev}}, infinity, Slot);
         Obstacle ->
             notify(Slot, {skipped, {ok, Obstacle}})
     end.
@@ -149,30 +153,19 @@ message_time() ->
     end.
 
 %% @doc Returns the steps by which a save commits the current attempt, if it has to.
-%% await_reply: the save has to be held until the outcome of the attempt is known.
--spec steps(paxos_kv_entity_record:state(), paxos_kv_entity_save:options()) ->
-    [paxos_kv:step()] | await_reply.
-steps(State, Options) ->
+-spec steps(running | stopping, paxos_kv_entity_record:state(), paxos_kv_entity_save:options()) ->
+    [paxos_kv:step()].
+steps(Stage, State, Options) ->
     case get(?MODULE) of
-        #handling{phase = running, subject = Subject} ->
-            case paxos_kv_entity_process:is_terminating() of
-                true ->
-                    steps_in_terminate(State, Options);
-                false ->
-                    commit_steps(Subject, Options)
-            end;
+        #handling{phase = running, subject = Subject} when Stage =:= running ->
+            commit_steps(Subject, Options);
+        %% The outcome is unknown, because a gen_server sends its reply only after terminate.
+        #handling{phase = running} ->
+            require(changes_nothing(State, Options), attempt_in_terminate);
         #handling{phase = sent, alias = Alias} ->
             require(is_in_mailbox([alias | Alias]), attempt_taken);
         _ ->
             []
-    end.
-
-steps_in_terminate(State, Options) ->
-    case paxos_kv_entity_process:replies_after_terminate() of
-        true ->
-            await_reply;
-        false ->
-            require(changes_nothing(State, Options), attempt_in_terminate)
     end.
 
 %% A state that may or may not have the effect of the attempt can be saved neither with its commit
@@ -193,10 +186,20 @@ is_in_mailbox(Tag) ->
 commit_steps({once, Receipt}, Options) ->
     Reply = paxos_kv_entity_receipt:encode_reply(Options),
     paxos_kv_entity_receipt:steps(Reply, paxos_kv_clock:now(), Receipt);
-commit_steps({message, Key, Rev}, _) ->
+commit_steps({message, Key, {_, Rev}}, _) ->
     [{if_rev, Key, Rev}, {delete, Key}].
 
-%% @doc Notes the result of a save with these options and the steps of steps/2.
+%% @doc Notes that the reply `{error, Reason}' rejects the message whose callback is running.
+-spec note_rejection(Reason :: term()) -> ok.
+note_rejection(Reason) ->
+    case get(?MODULE) of
+        #handling{phase = running, rejections = Rejections} = H ->
+            store(H#handling{rejections = Rejections#{{error, Reason} => true}});
+        _ ->
+            ok
+    end.
+
+%% @doc Notes the result of a save with these options and the steps of steps/3.
 -spec note_save(ok | {error, old_hosts}, map()) -> ok.
 note_save(ok, Options) ->
     note_commit(Options);
@@ -206,8 +209,14 @@ note_save({error, old_hosts}, Options) ->
 note_commit(Options) ->
     #handling{slot = Slot, subject = Subject} = H = get(?MODULE),
     _ = [paxos_kv_entity_receipt:count(Receipt) || {once, Receipt} <- [Subject]],
+    _ = [paxos_kv_entity_timers:note_ended(Key)
+         || {message, Key, {Value, _}} <- [Subject], may_be_indexed(Key, Value)],
     ok = notify(Slot, committed),
     store(H#handling{phase = {committed, Options}}).
+
+%% A timer that a test has fired early has lost its flag.
+may_be_indexed(Key, #{timer := IsTimer}) ->
+    IsTimer orelse paxos_kv_entity_ticket:time(Key) > paxos_kv_clock:now().
 
 %% @doc The debug function that follows the call, as in paxos_kv_entity_delivery.
 -spec on_event(Alias :: reference(), Event :: term(), Name :: term()) -> reference() | done.
@@ -243,8 +252,7 @@ ends_callback(Event, _) ->
 end_callback(#handling{alias = Alias} = H) ->
     Reply = take_reply(Alias),
     ok = require_saved(Reply, H),
-    ok = write_held(paxos_kv_entity_held:take(), Reply, H),
-    finish(conclude(Reply, get(?MODULE)), H).
+    finish(conclude(Reply, H), H).
 
 %% After old_hosts the effect is not saved, but may be in the memory of the instance. A keyed call
 %% can report that with another reply than that of its save.
@@ -254,26 +262,6 @@ require_saved({ok, Reply}, #handling{phase = running, unsaved = #{reply := Reply
     paxos_kv_entity_instance:fail_save(old_hosts);
 require_saved(_, _) ->
     ok.
-
-%% The call of the save has returned already, so every refusal kills the instance.
-write_held(none, _, _) ->
-    ok;
-write_held(Save, {ok, Reply}, #handling{subject = Subject}) ->
-    try
-        Steps = [Step || is_outcome(Reply, Subject),
-                         Step <- commit_steps(Subject, #{reply => Reply})],
-        case paxos_kv_entity_save:write(Save, Steps) of
-            ok when Steps =:= [] ->
-                ok;
-            ok ->
-                note_commit(#{reply => Reply});
-            {error, Refusal} ->
-                paxos_kv_entity_instance:fail_save(Refusal)
-        end
-    catch
-        error:Reason ->
-            paxos_kv_entity_instance:fail_save(Reason)
-    end.
 
 take_reply(Alias) ->
     receive
@@ -292,21 +280,34 @@ conclude(deferred, #handling{phase = {committed, _}}) ->
     {replied, ok};
 conclude(deferred, _) ->
     paxos_kv_entity_instance:fail_save(attempt_deferred);
-conclude({ok, Reply}, #handling{subject = Subject}) ->
-    case {is_outcome(Reply, Subject), Subject} of
-        {true, _} ->
+conclude({ok, Reply}, #handling{subject = {once, Receipt} = Subject}) ->
+    case paxos_kv_entity_receipt:keeps(Reply, Receipt) of
+        true ->
             commit_reply(Reply, Subject);
-        {false, {once, _}} ->
-            {refused, Reply};
-        {false, {message, _, _}} ->
-            {failed, Reply}
-    end.
+        false ->
+            {refused, Reply}
+    end;
+conclude({ok, {error, Reason} = Reply}, #handling{subject = Subject, rejections = Rejections})
+  when is_map_key(Reply, Rejections) ->
+    commit_rejection([complete, compact], Reason, Subject);
+%% The callback may only have passed on the error of another request, such as busy.
+conclude({ok, Reply}, _) when Reply =:= error; element(1, Reply) =:= error ->
+    {failed, Reply};
+conclude({ok, Reply}, #handling{subject = Subject}) ->
+    commit_reply(Reply, Subject).
 
-%% Whether a reply gets a receipt, or consumes its message.
-is_outcome(Reply, {once, Receipt}) ->
-    paxos_kv_entity_receipt:keeps(Reply, Receipt);
-is_outcome(Reply, {message, _, _}) ->
-    paxos_kv_entity_meter:reply_result({ok, Reply}) =/= failed.
+commit_rejection([Form | Smaller], Reason, {message, Key, {Value, _}} = Subject) ->
+    Steps = [paxos_kv_entity_rejection:step(Form, Key, Value, Reason) | commit_steps(Subject, #{})],
+    Commit = fun(Record) -> paxos_kv_entity_record:commit(Steps, Record) end,
+    case paxos_kv_entity_instance:with_record(Commit) of
+        ok ->
+            ok = note_commit(#{}),
+            {rejected, Reason};
+        full ->
+            commit_rejection(Smaller, Reason, Subject)
+    end;
+commit_rejection([], _, _) ->
+    paxos_kv_entity_instance:fail_save(full).
 
 %% A refusal kills the instance, because its memory may have an effect that a repetition adds again.
 commit_reply(Reply, Subject) ->

@@ -212,14 +212,12 @@ is_context_of(_, _, _) ->
 
 -spec load() -> paxos_kv_entity_record:state().
 load() ->
-    case {context(), paxos_kv_entity_held:current()} of
-        {{simulated, #{state := State}}, _} ->
+    case context() of
+        {simulated, #{state := State}} ->
             {ok, State};
-        {{simulated, _}, _} ->
+        {simulated, _} ->
             none;
-        {_, #{state := State}} ->
-            State;
-        {Context, none} ->
+        Context ->
             paxos_kv_entity_record:state(record(Context))
     end.
 
@@ -231,8 +229,10 @@ save(State, Alarm, Steps) ->
 
 save(_, At, _, #{alarms := false}) when is_integer(At) ->
     error(alarms_not_enabled);
-save(State, Alarm, Steps, Context) ->
-    case paxos_kv_entity_record:save(State, distinguish(Alarm), Steps, record(Context)) of
+save(State, Alarm, Steps, #{mandate := Mandate, id := Id} = Context) ->
+    Record = record(Context),
+    Write = fun(Kept) -> paxos_kv_entity_record:save(State, distinguish(Alarm), Kept, Record) end,
+    case paxos_kv_entity_timers:save(State, Steps, Write, Mandate, Id) of
         {error, old_hosts} = Refusal ->
             Refusal;
         Result ->
@@ -259,16 +259,12 @@ commit(Steps) ->
 
 -spec alarm() -> paxos_kv_entity_record:alarm() | #{at := paxos_kv_entity:time()} | none.
 alarm() ->
-    case {context(), paxos_kv_entity_held:current()} of
-        {{simulated, #{alarm := At}}, _} ->
+    case context() of
+        {simulated, #{alarm := At}} ->
             #{at => At};
-        {{simulated, _}, _} ->
+        {simulated, _} ->
             none;
-        {_, #{alarm := cancel}} ->
-            none;
-        {_, #{alarm := At}} when is_integer(At) ->
-            #{at => At};
-        {Context, _} ->
+        Context ->
             paxos_kv_entity_record:alarm(record(Context))
     end.
 

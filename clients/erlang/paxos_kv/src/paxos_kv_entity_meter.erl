@@ -50,7 +50,7 @@ stop({Method, BeganAt}, Result, {#{name := Kind, meter := Meter}, Id} = Subject)
 
 %% @doc Classifies what the caller of a begun call gets: the instance's reply, or the host's error.
 -spec reply_result({ok | error, term()}) -> result().
-reply_result({ok, {error, {failed, _}}}) ->
+reply_result({ok, {error, {Tag, _}}}) when Tag =:= failed; Tag =:= bad_request ->
     failed;
 reply_result({ok, {error, Reason}})
   when Reason =:= unknown_request; Reason =:= bad_request; Reason =:= old_hosts ->

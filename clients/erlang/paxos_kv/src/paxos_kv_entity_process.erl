@@ -8,8 +8,6 @@
          is_at_rest/1,
          is_in_callback/1,
          is_suspended/1,
-         is_terminating/0,
-         replies_after_terminate/0,
          has_messages/1,
          system_message/1,
          send_system/2,
@@ -141,29 +139,6 @@ waits_for_resume(Pid) ->
         _ ->
             false
     end.
-
-%% @doc Whether the calling gen_server or gen_statem is in its callback terminate, for which OTP has
-%% no debug event. Only the slower backtrace has all frames of a deep stack.
--spec is_terminating() -> boolean().
-is_terminating() ->
-    {_, Stack} = process_info(self(), current_stacktrace),
-    case [Name || {Module, Name, _, _} <- Stack, lists:member(Module, [gen_server, gen_statem])] of
-        [Function | _] ->
-            Function =:= try_terminate orelse Function =:= terminate;
-        [] ->
-            has_frame("gen_(server|statem):(try_)?terminate")
-    end.
-
-%% @doc Whether the calling process, which is terminating, has returned `{stop, _, Reply, _}' from
-%% handle_call/3. Only then is the call of terminate in gen_server:handle_msg not a tail call.
--spec replies_after_terminate() -> boolean().
-replies_after_terminate() ->
-    has_frame("gen_server:handle_msg").
-
-has_frame(Function) ->
-    {_, Backtrace} = process_info(self(), backtrace),
-    Frame = ["^0x\\w+ Return addr 0x\\w+ \\(", Function, "/"],
-    re:run(Backtrace, Frame, [multiline, {capture, none}]) =:= match.
 
 -spec has_messages(pid()) -> boolean().
 has_messages(Pid) ->

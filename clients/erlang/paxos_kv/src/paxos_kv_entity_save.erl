@@ -2,8 +2,7 @@
 %% state. Without a receipt or a message, a save is one swap.
 -module(paxos_kv_entity_save).
 
--export([run/2,
-         write/2]).
+-export([run/2]).
 
 -export_type([options/0,
               save/0]).
@@ -36,7 +35,8 @@ run(State, Given) ->
     #{alarm := Alarm, post := Messages, cancel := Canceled} = Options,
     {Posts, Deleted} = paxos_kv_entity_posts:prepare(Messages, Canceled),
     Save = #{state => State, alarm => Alarm, posts => Posts, deleted => Deleted},
-    case submit(paxos_kv_entity_instance:simulated(), Save, Options) of
+    Stage = paxos_kv_entity_terminate:stage(),
+    case submit(paxos_kv_entity_instance:simulated(), Stage, Save, Options) of
         ok ->
             paxos_kv_entity_posts:note_saved(Messages, Canceled);
         Refusal ->
@@ -61,13 +61,16 @@ read_option({cancel, _} = Option, _, #{cancel := Earlier} = Options) ->
 read_option(Option, _, _) ->
     error({bad_option, Option}).
 
-submit({ok, Entity}, Save, Options) ->
+submit({ok, Entity}, _, Save, Options) ->
     paxos_kv_entity_instance:set_simulated(paxos_kv_entity_simulation:save(Save, Options, Entity));
-submit(none, #{state := State} = Save, #{cancel := Canceled} = Options) ->
+submit(none, {crashed, Cause}, _, _) ->
+    error({save_after_crash,
+           <<"terminate cannot save after a crash, because its state may be outdated; "
+             "save in the callbacks, or in terminate only for the reason shutdown; "
+             "the crash was ", Cause/binary>>});
+submit(none, Stage, #{state := State} = Save, #{cancel := Canceled} = Options) ->
     lists:foreach(fun check_receiver/1, Canceled),
-    case paxos_kv_entity_handling:steps(State, Options) of
-        await_reply ->
-            paxos_kv_entity_held:add(Save);
+    case paxos_kv_entity_handling:steps(Stage, State, Options) of
         [] ->
             write(Save, []);
         OfAttempt ->
@@ -76,8 +79,7 @@ submit(none, #{state := State} = Save, #{cancel := Canceled} = Options) ->
             Result
     end.
 
-%% @doc Writes a save, with the steps that commit a keyed call or a message.
--spec write(save(), OfAttempt :: [paxos_kv:step()]) -> ok | {error, old_hosts}.
+%% OfAttempt has the steps that commit a keyed call or a message.
 write(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, OfAttempt) ->
     %% A timer may cancel itself, and a transaction writes each key only once.
     Steps = OfAttempt ++ [{create, Key, Value, [mutable]} || {Key, Value} <- Posts] ++
@@ -95,4 +97,5 @@ check_receiver({_, Kind, _, Id} = Key) ->
 
 withdraw({_, Kind, _, _} = Key) ->
     ok = paxos_kv_entity_handling:withdraw(Key),
+    ok = paxos_kv_entity_timers:note_ended(Key),
     paxos_kv_entity_feeder:recheck(Kind, [Key]).

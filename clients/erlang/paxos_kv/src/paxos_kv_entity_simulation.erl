@@ -7,7 +7,23 @@
 -type entity() :: paxos_kv_entity_testing:entity().
 
 -spec save(paxos_kv_entity_save:save(), paxos_kv_entity_save:options(), entity()) -> entity().
-save(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Options, Entity) ->
+save(#{state := none, posts := Posts} = Save, Options, #{kind := Kind, id := Id} = Entity) ->
+    IsKept = fun(Message) -> not is_timer(Message, Kind, Id) end,
+    case write(Save#{posts := [Post || Post <- Posts, IsKept(describe(Post))]}, Options, Entity) of
+        #{messages := Messages} = Erased ->
+            Erased#{messages := lists:filter(IsKept, Messages)};
+        Erased ->
+            Erased
+    end;
+save(Save, Options, Entity) ->
+    write(Save, Options, Entity).
+
+is_timer(#{kind := Kind, id := Id, timer := IsTimer}, Kind, Id) ->
+    IsTimer;
+is_timer(_, _, _) ->
+    false.
+
+write(#{state := State, alarm := Alarm, posts := Posts, deleted := Deleted}, Options, Entity) ->
     Receipts = [paxos_kv_entity_receipt:encode_reply(Options) || maps:get(once, Entity, false)],
     {Canceled, Kept} = partition_messages(Deleted, Entity),
     Others = Receipts ++ Deleted ++ lists:map(fun value/1, Canceled) ++
@@ -69,4 +85,6 @@ describe({{_, Kind, _, Id} = Key, #{request := Request, follows := Follows} = Va
       request => binary_to_term(Request),
       at => paxos_kv_entity_ticket:time(Key),
       follows => Follows,
-      failures => maps:get(failures, Value)}.
+      timer => maps:get(timer, Value),
+      failures => maps:get(failures, Value),
+      error => maps:get(error, Value)}.

@@ -18,14 +18,20 @@
          fire_alarm/2,
          fire_alarm/3,
          pending/2,
+         rejected/2,
          fire_message/1,
-         fire_message/2]).
+         fire_message/2,
+         retry_rejected/1,
+         retry_rejected/2]).
 
 -export_type([entity/0,
               pending/0]).
 
 %% A simulated entity. It has no state or no alarm if that key is absent.
 -type entity() :: #{
+    %% With these two, an erase drops the timers that the entity has posted to itself.
+    kind => atom(),
+    id => paxos_kv_entity:id(),
     state => term(),
     alarm => paxos_kv_entity:time(),
     %% What the entity has posted and not canceled, in the order of its saves.
@@ -41,7 +47,7 @@
     value_limit => pos_integer()
 }.
 
-%% A message that has not ended. The kind and the id are those of its receiver.
+%% A pending or a rejected message. The kind and the id are those of its receiver.
 -type pending() :: #{
     ticket := paxos_kv_entity:ticket(),
     kind := atom(),
@@ -49,7 +55,11 @@
     request := term(),
     at := paxos_kv_entity:time(),
     follows := [paxos_kv_entity:ticket()],
-    failures := non_neg_integer()
+    %% It was built with the option at.
+    timer := boolean(),
+    failures := non_neg_integer(),
+    %% The text of the last failure or of the rejection, or <<>>.
+    error := binary()
 }.
 
 -type fire_error() ::
@@ -66,7 +76,7 @@
 %% message, pass its request. A save that the store would refuse raises `{too_large, _}'.
 -spec run(entity(), fun(() -> Result)) -> {Result, entity()}.
 run(Entity, Fun) ->
-    Keys = [state, alarm, messages, once, reply, now, token, value_limit],
+    Keys = [kind, id, state, alarm, messages, once, reply, now, token, value_limit],
     case maps:to_list(maps:without(Keys, Entity)) of
         [] ->
             paxos_kv_entity_instance:simulate(Entity, Fun);
@@ -112,21 +122,32 @@ pending(Name, Id) when is_binary(Id) ->
     Collect = fun(Keys, Found) -> lists:reverse([K || K <- Keys, element(4, K) =:= Id], Found) end,
     case paxos_kv_entity_message:fold(Name, 1, infinity, Collect, []) of
         {ok, LatestFirst} ->
-            read_pending(LatestFirst, []);
+            read_all(fun paxos_kv_entity_message:read/1, LatestFirst, []);
         Error ->
             Error
     end.
 
-read_pending([], Found) ->
+%% @doc Returns the messages that an entity has rejected, the earliest first: see
+%% paxos_kv_entity:reject/1.
+-spec rejected(atom(), paxos_kv_entity:id()) -> {ok, [pending()]} | {error, paxos_kv:reason()}.
+rejected(Name, Id) when is_binary(Id) ->
+    case paxos_kv_entity_rejection:list(Name, Id) of
+        {ok, LatestFirst} ->
+            read_all(fun paxos_kv_entity_rejection:read/1, LatestFirst, []);
+        Error ->
+            Error
+    end.
+
+read_all(_, [], Found) ->
     {ok, Found};
-read_pending([Key | Keys], Found) ->
-    case paxos_kv_entity_message:read(Key) of
+read_all(Read, [Key | Keys], Found) ->
+    case Read(Key) of
         {ok, Value, _} ->
-            read_pending(Keys, [paxos_kv_entity_simulation:describe({Key, Value}) | Found]);
+            read_all(Read, Keys, [paxos_kv_entity_simulation:describe({Key, Value}) | Found]);
         {error, Reason} when Reason =/= unparsable ->
             {error, Reason};
         _ ->
-            read_pending(Keys, Found)
+            read_all(Read, Keys, Found)
     end.
 
 %% @equiv fire_message(Ticket, 5000)
@@ -139,11 +160,30 @@ fire_message(Ticket) ->
 %% returns at least the message's time.
 %%
 %% The error is `{failed, Text}' if the attempt has failed, and `no_message' if the message had
-%% ended before.
+%% ended before. A rejection is an outcome too: see rejected/2.
 -spec fire_message(paxos_kv_entity:ticket(), timeout()) -> ok | {error, fire_error()}.
 fire_message(Ticket, Timeout) ->
     Key = paxos_kv_entity_ticket:decode(Ticket),
     case paxos_kv_entity_message:make_due(Key) of
+        {ok, Failures} ->
+            await_outcome(Key, Failures, paxos_kv_retry:deadline(Timeout));
+        absent ->
+            {error, no_message};
+        Error ->
+            Error
+    end.
+
+%% @equiv retry_rejected(Ticket, 5000)
+-spec retry_rejected(paxos_kv_entity:ticket()) -> ok | {error, fire_error()}.
+retry_rejected(Ticket) ->
+    retry_rejected(Ticket, ?TIMEOUT).
+
+%% @doc Makes a rejected message pending again, and continues like fire_message/2. The error is
+%% `no_message' if no rejected message has the ticket.
+-spec retry_rejected(paxos_kv_entity:ticket(), timeout()) -> ok | {error, fire_error()}.
+retry_rejected(Ticket, Timeout) ->
+    Key = paxos_kv_entity_ticket:decode(Ticket),
+    case paxos_kv_entity_rejection:retry(Key) of
         {ok, Failures} ->
             await_outcome(Key, Failures, paxos_kv_retry:deadline(Timeout));
         absent ->

@@ -81,7 +81,7 @@ handle_call({transfer, Transfer}, _From, {Id, Before}) ->
             {reply, {ok, Time}, {Id, Account}}
     end;
 handle_call({apply, #{step := decline}}, _From, State) ->
-    {reply, {error, declined}, State};
+    {reply, paxos_kv_entity:reject(declined), State};
 handle_call({apply, Posting}, _From, {Id, Before}) ->
     #{step := Step, transfer := Number, amount := Amount, cancel := Timer} = Posting,
     {_, Account} = book(Step, Number, Amount, Before),

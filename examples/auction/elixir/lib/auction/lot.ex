@@ -70,7 +70,7 @@ defmodule Auction.Lot do
     {ticket, [charge]}
   end
 
-  defp show(%{status: nil}), do: {:error, :not_found}
+  defp show(%{status: nil}), do: Entity.reject(:not_found)
   defp show(lot), do: {:ok, Map.take(lot, [:status, :bidder, :price])}
 
   # The reply is saved with the state, so that a repeated keyed call gets it too.

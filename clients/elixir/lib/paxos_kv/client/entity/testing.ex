@@ -12,6 +12,7 @@ defmodule PaxosKV.Client.Entity.Testing do
   @typedoc """
   A simulated entity. All keys are optional.
 
+    * `:kind`, `:id` - with both, an erase drops the timers that the entity has posted to itself
     * `:state`, `:alarm` - what the entity has saved
     * `:messages` - what it has posted and not canceled: see `t:pending/0`
     * `:once` - `true` simulates a keyed call. The first save replaces this key with its `:reply`.
@@ -23,8 +24,8 @@ defmodule PaxosKV.Client.Entity.Testing do
   @type entity :: :paxos_kv_entity_testing.entity()
 
   @typedoc """
-  A message that has not ended: a map with its `:ticket`, the `:kind` and `:id` of its receiver, and
-  its `:request`, `:at`, `:follows` and `:failures`.
+  A pending or a rejected message: a map with its `:ticket`, the `:kind` and `:id` of its receiver,
+  and its `:request`, `:at`, `:follows`, `:timer`, `:failures` and `:error`.
   """
   @type pending :: :paxos_kv_entity_testing.pending()
 
@@ -68,14 +69,29 @@ defmodule PaxosKV.Client.Entity.Testing do
   defdelegate pending(name, id), to: :paxos_kv_entity_testing
 
   @doc """
+  Returns the messages that an entity has rejected, the earliest first: see
+  `PaxosKV.Client.Entity.reject/1`.
+  """
+  @spec rejected(atom, Entity.id()) :: {:ok, [pending]} | {:error, :paxos_kv.reason()}
+  defdelegate rejected(name, id), to: :paxos_kv_entity_testing
+
+  @doc """
   Ends the wait of a message for its time or its backoff, and returns when the outcome is saved. The
   message still waits for its predecessors. In the callback, `PaxosKV.Client.Entity.now/0` returns
   at least the message's time.
 
   The error is `{:failed, text}` if the attempt has failed, and `:no_message` if the message had
-  ended before.
+  ended before. A rejection is an outcome too: see `rejected/2`.
   """
   @spec fire_message(Entity.ticket(), timeout) ::
           :ok | {:error, :no_message | {:failed, binary} | Entity.reason() | :paxos_kv.reason()}
   defdelegate fire_message(ticket, timeout \\ 5000), to: :paxos_kv_entity_testing
+
+  @doc """
+  Makes a rejected message pending again, and continues like `fire_message/2`. The error is
+  `:no_message` if no rejected message has the ticket.
+  """
+  @spec retry_rejected(Entity.ticket(), timeout) ::
+          :ok | {:error, :no_message | {:failed, binary} | Entity.reason() | :paxos_kv.reason()}
+  defdelegate retry_rejected(ticket, timeout \\ 5000), to: :paxos_kv_entity_testing
 end
