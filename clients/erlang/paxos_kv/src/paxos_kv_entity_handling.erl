@@ -284,7 +284,9 @@ conclude({ok, Reply}, #handling{subject = {once, Receipt} = Subject}) ->
     case paxos_kv_entity_receipt:keeps(Reply, Receipt) of
         true ->
             commit_reply(Reply, Subject);
+        %% No commit shows that the instance is current.
         false ->
+            ok = paxos_kv_entity_instance:with_record(fun paxos_kv_entity_record:confirm/1),
             {refused, Reply}
     end;
 conclude({ok, {error, Reason} = Reply}, #handling{subject = Subject, rejections = Rejections})

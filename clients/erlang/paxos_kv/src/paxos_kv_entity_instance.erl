@@ -36,8 +36,9 @@
     %% The process that is linked to the slot.
     instance => pid(),
     alarms := boolean(),
-    %% The host option. A singleton has none.
-    mailbox => paxos_kv_entity_mailbox:mode() | default,
+    %% The host options. A singleton has none.
+    mailbox => paxos_kv_entity_mailbox:mode(),
+    migrations => paxos_kv_entity_migration:migrations(),
     mandate := paxos_kv_entity_record:mandate(),
     id := binary(),
     token := pos_integer(),
@@ -63,7 +64,8 @@ start_link(Module, Context) ->
 %% The process becomes a server of Module itself, so sys and code upgrades work as usual, and no
 %% code of this module stays on its stack.
 -spec init(module(), context()) -> no_return().
-init(Module, #{id := Id} = Context) ->
+init(Module, #{id := Id} = Stored) ->
+    Context = paxos_kv_entity_migration:load(Stored),
     _ = put(?MODULE, Context#{instance => self()}),
     _ = put('$initial_call', {Module, init, 1}),
     ok = paxos_kv_entity_posts:begin_callback(),
@@ -157,7 +159,7 @@ run_start(Start, #{slot := Slot}) ->
 %% @doc Makes a context available to the processes that the caller starts with proc_lib.
 -spec offer(context()) -> ok.
 offer(Context) ->
-    _ = put(?OFFER, Context#{instance => self()}),
+    _ = put(?OFFER, paxos_kv_entity_migration:load(Context#{instance => self()})),
     ok.
 
 %% @doc Calls Fun with a context that needs no store.

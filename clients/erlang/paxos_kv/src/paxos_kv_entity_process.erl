@@ -27,10 +27,10 @@
     progress => paxos_kv_entity_progress:progress()
 }.
 
-%% @doc Describes a server of a module, or a child that has just started. It may read a file.
--spec traits(module() | pid(), paxos_kv_entity_mailbox:mode() | default) -> traits().
+%% @doc Describes a server of a module, or a child that has just started.
+-spec traits(module() | pid(), paxos_kv_entity_mailbox:mode()) -> traits().
 traits(Module, Mailbox) when is_atom(Module) ->
-    #{module => Module, loop => behaviour, mailbox => mailbox(Mailbox, Module)};
+    #{module => Module, loop => behaviour, mailbox => Mailbox};
 traits(Pid, Mailbox) ->
     {Module, Function, _} = proc_lib:translate_initial_call(Pid),
     IsServer = is_server(Module),
@@ -38,13 +38,8 @@ traits(Pid, Mailbox) ->
         {init, behaviour} when IsServer ->
             traits(Module, Mailbox);
         {_, Loop} ->
-            #{module => undefined, loop => Loop, mailbox => mailbox(Mailbox, Module)}
+            #{module => undefined, loop => Loop, mailbox => Mailbox}
     end.
-
-mailbox(default, Module) ->
-    paxos_kv_entity_mailbox_default:of_module(Module);
-mailbox(Given, _) ->
-    Given.
 
 is_server(Module) ->
     erlang:function_exported(Module, handle_call, 3) orelse handles_casts(Module).

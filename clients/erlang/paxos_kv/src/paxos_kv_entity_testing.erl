@@ -13,6 +13,7 @@
 -module(paxos_kv_entity_testing).
 
 -export([run/2,
+         migrate/3,
          stop/2,
          stop/3,
          fire_alarm/2,
@@ -82,6 +83,23 @@ run(Entity, Fun) ->
             paxos_kv_entity_instance:simulate(Entity, Fun);
         [Unknown | _] ->
             error({bad_option, Unknown})
+    end.
+
+%% @doc Returns what paxos_kv_entity:load/1 returns for a state that was saved with an earlier
+%% version, on a host with these options. Use the result as the state of run/2. It raises
+%% `{start_failed, Text}' if a migration fails, or the host's version is too low.
+-spec migrate(State :: term(), Version :: non_neg_integer(), paxos_kv_entity:options()) -> term().
+migrate(State, Version, HostOptions) when is_integer(Version), Version >= 0 ->
+    #{start := {_, _, [_, _, #{version := OfHost, migrations := Migrations}]}} =
+        paxos_kv_entity:child_spec(?MODULE, undefined, HostOptions),
+    case Version =< OfHost andalso paxos_kv_entity_migration:run(State, Version, Migrations) of
+        {ok, Migrated} ->
+            Migrated;
+        {error, Failure} ->
+            error({start_failed, paxos_kv_entity_migration:describe(Failure)});
+        false ->
+            error({start_failed,
+                   paxos_kv_entity_report:describe({store, {version, Version, OfHost}})})
     end.
 
 %% @equiv stop(Name, Id, 5000)

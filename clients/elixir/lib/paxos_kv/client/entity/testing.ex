@@ -47,6 +47,21 @@ defmodule PaxosKV.Client.Entity.Testing do
   def run(entity \\ [], fun), do: :paxos_kv_entity_testing.run(Map.new(entity), fun)
 
   @doc """
+  Returns what `PaxosKV.Client.Entity.load/1` returns for a state that was saved with an earlier
+  version, on a host with these options. Use the result as the `:state` of `run/2`. It raises the
+  Erlang error `{:start_failed, text}` if a migration fails, or the host's version is too low.
+
+      iex> alias PaxosKV.Client.Entity
+      iex> Entity.Testing.migrate(7, 0, version: 1, migrations: %{0 => &%{balance: &1}})
+      %{balance: 7}
+  """
+  @spec migrate(term, non_neg_integer, [Entity.option()]) :: term
+  def migrate(state, version, host_options) do
+    options = Keyword.drop(host_options, [:name, :module, :start])
+    :paxos_kv_entity_testing.migrate(state, version, options)
+  end
+
+  @doc """
   Stops an entity as if it were idle, and returns when its host has released it. The state and the
   alarm remain, so the next request shows what the entity has saved.
   """
