@@ -51,8 +51,10 @@
 -opaque ownership() :: #ownership{}.
 
 -spec new(paxos_kv_entity_report:subject(), mandate() | undefined) -> ownership().
+new(Subject, undefined) ->
+    #ownership{subject = Subject};
 new(Subject, Mandate) ->
-    #ownership{subject = Subject, mandate = Mandate}.
+    #ownership{subject = Subject, mandate = Mandate#{slot => self()}}.
 
 %% @doc Ignores all messages but those of the current job or holder.
 -spec handle(term(), ownership()) -> {event(), ownership()}.
@@ -88,7 +90,7 @@ context(#ownership{subject = {singleton, _}, rev = {Token, _, _}} = O) ->
     context(<<>>, Token, false, O);
 context(#ownership{subject = {#{alarms := HasAlarms} = Kind, Id}, record = Record} = O) ->
     Context = context(Id, paxos_kv_entity_record:token(Record), HasAlarms, O),
-    Context#{mailbox => maps:get(mailbox, Kind, default)}.
+    maps:merge(Context, maps:with([mailbox, migrations], Kind)).
 
 context(Id, Token, HasAlarms, #ownership{mandate = Mandate, record = Record}) ->
     #{slot => self(), mandate => Mandate, id => Id, token => Token, record => Record,

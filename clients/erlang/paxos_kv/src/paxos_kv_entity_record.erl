@@ -24,8 +24,10 @@
          alarm_backoff/1]).
 
 -export([confirm/1,
+         migrate/2,
          state/1,
          alarm/1,
+         rev/1,
          token/1,
          fold_ids/3]).
 
@@ -43,6 +45,8 @@
     kind := atom() | {paxos_kv_singleton, term()},
     owner := owner(),
     table => paxos_kv_entity_table:table(),
+    %% The process that has to know of the writes: see paxos_kv_entity_confirmation.
+    slot => pid(),
     version => non_neg_integer(),
     remember => boolean(),
     repeatable => boolean()
@@ -66,6 +70,8 @@
     rev :: paxos_kv:rev(),
     state :: state(),
     meta :: paxos_kv_entity_value:meta(),
+    %% The state after its migrations. It is never written, and the next save drops it.
+    migrated = none :: state(),
     hint_revs = #{} :: hint_revs(),
     %% What has to commit with the write in progress.
     steps = [] :: [paxos_kv:step()],
@@ -220,6 +226,8 @@ save(State, Record) ->
 %% alarm. After the error old_hosts, nothing has changed and the claim is still valid.
 %% `{fresh, At}' never keeps the hint, so the alarm differs from one whose callback is running.
 -spec save(state(), keep | cancel | integer() | {fresh, integer()}, claim()) -> result().
+save(State, Alarm, #record{migrated = {ok, _}} = Record) ->
+    save(State, Alarm, Record#record{migrated = none});
 save(none, _, Record) ->
     change(none, #{}, Record);
 save(State, keep, #record{meta = Meta} = Record) ->
@@ -339,12 +347,17 @@ change_meta(Meta, #record{state = State} = Record) ->
 
 change(State, Meta, #record{mandate = #{owner := Owner}, state = Stored, steps = Steps} = Record) ->
     _ = Steps =:= [] orelse paxos_kv_entity_commit:check_state(State, Stored),
-    case write(Owner, Meta, Record#record{state = State}) of
+    case report_write(fun() -> write(Owner, Meta, Record#record{state = State}) end, Record) of
         {ok, Written} when Meta =/= Record#record.meta ->
             {ok, publish(Written)};
         Result ->
             Result
     end.
+
+report_write(Write, #record{mandate = #{slot := Slot}}) ->
+    paxos_kv_entity_confirmation:report_write(Slot, Write);
+report_write(Write, _) ->
+    Write().
 
 %% Releases
 
@@ -429,36 +442,44 @@ while_owned(Change, #record{mandate = Mandate, id = Id, hint_revs = HintRevs} = 
 %% @doc Returns the claim if a linearizable read shows that the record has not changed.
 -spec confirm(claim()) -> result().
 confirm(#record{rev = Rev} = Record) ->
-    case paxos_kv_entity_store:retry(fun() -> read_rev(key(Record)) end) of
-        {ok, _, Rev} ->
+    case paxos_kv_entity_revs:read_one(key(Record)) of
+        {ok, Rev} ->
             {ok, Record};
-        {ok, _, _} ->
+        {ok, _} ->
             {error, changed};
         Error ->
             Error
     end.
 
-%% The next save replaces a lost value. Nodes before release 0.6 lack the option no_value.
-read_rev(Key) ->
-    case paxos_kv:get(Key, [rev]) of
-        {error, {damaged, _}} ->
-            Read = fun(#{wire := Wire} = Call) ->
-                       paxos_kv_retry:call(read, {get, Key, []}, Call#{wire := [no_value | Wire]})
-                   end,
-            paxos_kv_options:with(read, [rev], Read);
-        Result ->
-            Result
-    end.
+%% @doc Makes state/1 return the state in the version of the host. It writes nothing.
+-spec migrate(paxos_kv_entity_migration:migrations(), claim()) -> result().
+migrate(Migrations, #record{state = {ok, State}, meta = Meta} = Record) ->
+    case paxos_kv_entity_migration:run(State, paxos_kv_entity_value:version(Meta), Migrations) of
+        {ok, State} ->
+            {ok, Record};
+        {ok, _} = Migrated ->
+            {ok, Record#record{migrated = Migrated}};
+        Error ->
+            Error
+    end;
+migrate(_, Record) ->
+    {ok, Record}.
 
 -spec state(claim()) -> state().
-state(#record{state = State}) ->
-    State.
+state(#record{migrated = none, state = State}) ->
+    State;
+state(#record{migrated = Migrated}) ->
+    Migrated.
 
 -spec alarm(claim()) -> alarm() | none.
 alarm(#record{meta = #{alarm := {At, Wake, Token}} = Meta}) ->
     #{at => At, wake => Wake, token => Token, failures => maps:get(failures, Meta, 0)};
 alarm(#record{}) ->
     none.
+
+-spec rev(claim()) -> paxos_kv:rev().
+rev(#record{rev = Rev}) ->
+    Rev.
 
 %% @doc Returns the fencing token of the last change.
 -spec token(claim()) -> pos_integer().

@@ -174,6 +174,9 @@ log(Subject, killed, {deadline, Callback}) ->
 log(Subject, killed, {delete, Callback}) ->
     ?LOG_WARNING("paxos_kv: killing an instance, because a delete cannot wait any longer: ~ts",
                  [describe_callback(Subject, Callback)]);
+log(Subject, killed, stale) ->
+    ?LOG_ERROR("paxos_kv: killing ~ts on this node, and discarding its replies: ~ts",
+               [name(Subject), describe({store, changed})]);
 log(Subject, deleted_casts, Casts) when Casts > 0 ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
                  "because a delete has killed its instance",
@@ -299,6 +302,8 @@ describe({shutdown, {init, {not_a_server, Module}}}) ->
     text("the module ~0tp is neither a gen_server nor a gen_statem; pass its start function "
          "instead, such as {~0tp, start_link, []}, or the option :start in Elixir",
          [Module, Module]);
+describe({shutdown, {init, {migration_failed, From, _} = Failure}}) when is_integer(From) ->
+    paxos_kv_entity_migration:describe(Failure);
 describe({shutdown, {init, remote_child}}) ->
     <<"its start function returned a process of another node; start the process locally">>;
 describe({message, {start_failed, Text}}) when is_binary(Text) ->
@@ -326,6 +331,8 @@ describe({paxos_kv, save_failed, Reason}) ->
     <<"cannot save the state: ", (describe({store, Reason}))/binary>>;
 describe({paxos_kv, killed, deadline}) ->
     <<"the callback has exceeded the deadline; give its work a timeout, or raise that option">>;
+describe({paxos_kv, killed, stale}) ->
+    describe({store, changed});
 describe({alarm, no_reply}) ->
     <<"the call {paxos_kv, alarm} has had no reply; reply ok to end the alarm">>;
 describe(Reason) ->

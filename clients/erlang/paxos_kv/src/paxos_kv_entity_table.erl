@@ -46,7 +46,7 @@
 -export_type([table/0]).
 
 -type table() :: ets:tid().
--type role() :: balancer | feeder | indexer | watchdog.
+-type role() :: balancer | confirmer | feeder | indexer | watchdog.
 
 %% @doc Creates the table. It has no name, because the application may use Name for its own.
 -spec new(atom()) -> table().
