@@ -152,10 +152,11 @@ func (a textAPI) Lock(session, key string) (string, error) {
 // LockAndUnlock fails unless the first request has acquired the lock, because only the holder can
 // unlock.
 func (a textAPI) LockAndUnlock(session, key string) error {
-	if _, err := a.Lock(session, key); err != nil {
+	token, err := a.Lock(session, key)
+	if err != nil {
 		return err
 	}
-	_, err := a.request(http.MethodDelete, "/v1/locks/"+key+"?session="+session, nil)
+	_, err = a.request(http.MethodDelete, "/v1/locks/"+key+"?session="+session+"&token="+token, nil)
 	return err
 }
 

@@ -56,7 +56,7 @@ func (w *world) runSession(r *rand.Rand) {
 		w.countUp(r, httpHolder, func() *hold {
 			h := w.lockInSession(r, s)
 			if h != nil {
-				h.unlock = func() { usable = (turns > 1 || r.IntN(3) > 0) && w.unlockInSession(r, s) }
+				h.unlock = func() { usable = (turns > 1 || r.IntN(3) > 0) && w.unlockInSession(r, s, h.token) }
 			}
 			return h
 		})
@@ -149,8 +149,8 @@ func (w *world) lockInSession(r *rand.Rand, s *session) *hold {
 
 // unlockInSession reports whether the lock was released. The session's lock can be lost only with
 // the session, so 410 counts as its end.
-func (w *world) unlockInSession(r *rand.Rand, s *session) bool {
-	line := fmt.Sprintf("DELETE /v1/locks/%s?session=%s", agent.LockKey, s.id)
+func (w *world) unlockInSession(r *rand.Rand, s *session, token uint64) bool {
+	line := fmt.Sprintf("DELETE /v1/locks/%s?session=%s&token=%d", agent.LockKey, s.id, token)
 	return w.requestInSession(r, s, line, http.StatusNoContent).status == http.StatusNoContent
 }
 

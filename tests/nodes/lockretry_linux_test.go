@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"syscall"
@@ -34,8 +35,9 @@ func TestLockRequestToFrozenNodeDoesNotAcquireAfterUnlock(t *testing.T) {
 	site.Says("/metrics", http.StatusOK, "paxoskv_members_connected 2")
 	frozen.send("POST" + lock)
 	other := dialHTTP(t, at[1])
-	other.send("POST" + lock).body(http.StatusOK)
-	other.send("DELETE" + lock).body(http.StatusNoContent)
+	var grant struct{ Token json.Number }
+	require.NoError(t, json.Unmarshal(other.send("POST"+lock).body(http.StatusOK), &grant))
+	other.send("DELETE" + lock + "&token=" + grant.Token.String()).body(http.StatusNoContent)
 	require.NoError(t, nodes[0].Signal(syscall.SIGCONT))
 
 	require.Contains(t, string(frozen.body(http.StatusServiceUnavailable)), "last unlock")

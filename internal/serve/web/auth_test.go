@@ -223,12 +223,17 @@ func TestSessionServesOnlyItsToken(t *testing.T) {
 	t.Parallel()
 	n := startGuarded(t, "")
 	id := n.openSession("a-write")
+	const unlock = "DELETE /v1/locks/a/l?session=%s"
 	for _, line := range []string{"POST /v1/sessions/%s/renew", "PUT /v1/kv/a/k?session=%s", "POST /v1/locks/a/l?session=%s",
-		"DELETE /v1/locks/a/l?session=%s", "DELETE /v1/sessions/%s"} {
+		unlock, "DELETE /v1/sessions/%s"} {
 		for _, other := range []string{"write", "all-write"} {
 			require.Equal(t, 403, n.code(other, fmt.Sprintf(line, id)), line)
 		}
-		require.Less(t, n.code("a-write", fmt.Sprintf(line, id)), 300, line)
+		if code := n.code("a-write", fmt.Sprintf(line, id)); line == unlock {
+			require.Equal(t, 428, code, "only the fencing token is missing")
+		} else {
+			require.Less(t, code, 300, line)
+		}
 	}
 	require.Positive(t, n.logged("token=(write)"), "the log names the write token as the metrics do")
 }

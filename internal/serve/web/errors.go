@@ -10,6 +10,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/status"
 	"github.com/paxoskv/paxoskv/internal/serve/access"
 	"github.com/paxoskv/paxoskv/internal/serve/request"
+	"github.com/paxoskv/paxoskv/internal/store/coord"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -62,6 +63,7 @@ var failures = []struct {
 	{status.ErrDamaged, http.StatusUnprocessableEntity, "damaged"},
 	{status.ErrLocked, http.StatusLocked, "locked"},
 	{errUnconditional, http.StatusPreconditionRequired, "precondition_required"},
+	{coord.ErrTokenRequired, http.StatusPreconditionRequired, "precondition_required"},
 	{status.ErrFull, http.StatusInsufficientStorage, "full"},
 	{status.ErrNoQuorum, http.StatusServiceUnavailable, "no_quorum"},
 	{status.ErrBusy, http.StatusServiceUnavailable, "busy"},

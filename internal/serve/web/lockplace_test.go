@@ -52,15 +52,15 @@ func TestRepeatedLockRequestKeepsItsPlaceUntilItUnlocks(t *testing.T) {
 	a.expect(423, "POST"+lockOf+first+"&wait=20ms", "")
 	firstDone := q.join(3, first, 3)
 	q.settle(3)
-	a.expect(204, "DELETE"+lockOf+q.holder, "")
+	a.unlock(lockOf + q.holder)
 	requireCode(t, 200, firstDone)
 
-	a.expect(204, "DELETE"+lockOf+first, "")
+	a.unlock(lockOf + first)
 	requireCode(t, 200, secondDone)
 	awaitWaiters(t, bucket.OfNode(q.cluster.Node(3)), 1)
 	firstDone = q.join(3, first, 2)
 	q.settle(3)
-	a.expect(204, "DELETE"+lockOf+second, "")
+	a.unlock(lockOf + second)
 	requireCode(t, 200, thirdDone)
 	require.Empty(t, firstDone)
 }
@@ -78,7 +78,7 @@ func TestWaiterOfStoppingNodeKeepsItsPlace(t *testing.T) {
 
 	firstDone := q.join(3, first, 2)
 	q.settle(3)
-	a.expect(204, "DELETE"+lockOf+q.holder, "")
+	a.unlock(lockOf + q.holder)
 	requireCode(t, 200, firstDone)
 	require.Empty(t, secondDone)
 }

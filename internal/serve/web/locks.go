@@ -116,5 +116,9 @@ func serveUnlock(w http.ResponseWriter, r *http.Request, p *params) error {
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 	}
+	if errors.Is(err, coord.ErrTokenRequired) {
+		return fmt.Errorf("%w, so %.300q stays locked; add token=TOKEN with the token from the response to the lock request",
+			err, text)
+	}
 	return withTextKey(p.rejectForeignSession(err), text)
 }

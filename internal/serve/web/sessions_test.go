@@ -98,6 +98,11 @@ func TestKeysAreErasedOnEveryNodeWhenSessionIsClosed(t *testing.T) {
 	}
 }
 
+// unlock releases a held lock, whose path follows a space. A repeated request returns its token.
+func (a api) unlock(lock string) {
+	a.expect(204, fmt.Sprintf("DELETE%s&token=%.0f", lock, a.expect(200, "POST"+lock, "").fields["token"]), "")
+}
+
 func TestLockIsIdempotentAndBelongsToItsSession(t *testing.T) {
 	t.Parallel()
 	a, _ := newSingleAPI(t, driver.Limits{})
@@ -108,14 +113,14 @@ func TestLockIsIdempotentAndBelongsToItsSession(t *testing.T) {
 	a.expect(423, "POST"+other, "")
 	a.expect(423, "POST"+other+"&wait=20ms", "")
 	a.expect(410, "DELETE"+other, "")
-	a.expect(204, "DELETE"+mine, "")
+	a.unlock(mine)
 	a.expect(410, "DELETE"+mine, "")
 	require.Greater(t, a.expect(200, "POST"+other+"&wait=0", "").fields["token"], token)
 
 	a.expect(400, "POST"+mine+"&wait=51s", "")
 	a.expect(400, "POST /v1/locks/leader", "")
 	a.expect(413, "POST"+mine, strings.Repeat("x", 4097))
-	a.expect(204, "DELETE"+other, "")
+	a.unlock(other)
 	a.expect(201, "PUT /v1/kv/leader", "mutable")
 	require.Equal(t, "never_free", a.expect(409, "POST"+mine+"&wait=30s", "").fields["reason"])
 }
@@ -131,6 +136,9 @@ func TestUnlockReleasesOnlyTheTokenThatItNames(t *testing.T) {
 	a.expect(204, first, "")
 	second := acquire()
 	a.expect(410, first, "")
+	refusal := a.expect(428, "DELETE"+lock, "").fields
+	require.Equal(t, "precondition_required", refusal["reason"])
+	require.Contains(t, refusal["error"], `"leader" stays locked; add token=TOKEN`)
 	a.expect(400, "DELETE"+lock+"&token=0", "")
 	a.expect(400, "DELETE"+lock+"&token=secret", "")
 	a.requireValue("leader", "me")
@@ -191,7 +199,7 @@ func TestSessionsAndGoShareOneQueue(t *testing.T) {
 
 	held.Unlock()
 	requireCode(t, 200, firstDone)
-	a.expect(204, "DELETE"+first, "")
+	a.unlock(first)
 	held = expect.Receive(t, "the lock of Go", second)
 	a.requireValue("k", n.Name())
 	held.Unlock()
@@ -215,7 +223,7 @@ func TestLocksOfSessionsExcludeEachOtherAcrossNodes(t *testing.T) {
 					tokens = append(tokens, token)
 					mu.Unlock()
 					a.requireValue("k", fmt.Sprint(i))
-					a.expect(204, "DELETE"+lock, "")
+					a.expect(204, fmt.Sprintf("DELETE%s&token=%.0f", lock, token), "")
 				}
 			})
 		}

@@ -173,8 +173,12 @@ func (s *Session) endWatcher(ctx context.Context, cancel context.CancelCauseFunc
 	}
 }
 
-// Unlock erases the key if it is tied to the session and, unless token is 0, has that fencing
-// token. Otherwise it returns ErrErased. Its other errors are those of FindSession. After it has
+// ErrTokenRequired is the error of an unlock that does not name the acquisition to release.
+var ErrTokenRequired = errors.New("the unlock has no fencing token")
+
+// Unlock erases the key if it is tied to the session and has that fencing token. If the session
+// holds the key and token is 0, it returns ErrTokenRequired: a delayed request could release a
+// later acquisition. Otherwise it returns ErrErased, or an error of FindSession. After it has
 // succeeded, no earlier request of the session acquires the lock.
 //
 // The session is only recalled, because the key is erased with it.
@@ -187,7 +191,9 @@ func (l SessionLock) Unlock(ctx context.Context, token uint64) error {
 	a, err := bucket.Read(ctx, b, bucket.Query{Key: l.Key, WithoutValue: true})
 	isHeld := err == nil && s.holds(&a.Entry)
 	switch {
-	case isHeld && token != 0 && token != a.Since().Counter:
+	case isHeld && token == 0:
+		return ErrTokenRequired
+	case isHeld && token != a.Since().Counter:
 		return fmt.Errorf("%w: the session holds %s with the fencing token %d, not %d; the lock is unchanged",
 			status.ErrErased, term.FormatStrict(l.Key), a.Since().Counter, token)
 	case isHeld:

@@ -27,6 +27,13 @@ func acquire(t *testing.T, l coord.SessionLock, wait time.Duration) (uint64, err
 	return since.Counter, err
 }
 
+// unlock releases the current acquisition of a lock.
+func unlock(t *testing.T, l coord.SessionLock) {
+	held, err := bucket.Read(t.Context(), l.Bucket, bucket.Query{Key: l.Key})
+	require.NoError(t, err)
+	require.NoError(t, l.Unlock(t.Context(), held.Since().Counter))
+}
+
 // lockedBySession returns a bucket in which a new session holds the key "k".
 func lockedBySession(t *testing.T) (*bucket.Bucket, *coord.Session) {
 	_, bs := buckettest.NewNet(t, 1, 1, nil)
@@ -44,9 +51,9 @@ func TestFreeLockAndUnlockReadEachKeyOnce(t *testing.T) {
 	stats := &b.Store().Driver.Stats
 	quorumReads := func() uint64 { return stats.Gets.Load() - stats.GetsKnown.Load() }
 	before := quorumReads()
-	_, err := acquire(t, lockOf(b, s, "free"), 0)
+	token, err := acquire(t, lockOf(b, s, "free"), 0)
 	require.NoError(t, err)
-	require.NoError(t, lockOf(b, s, "free").Unlock(t.Context(), 0))
+	require.NoError(t, lockOf(b, s, "free").Unlock(t.Context(), token))
 	require.Equal(t, before+3, quorumReads(), "the session, the unlock record and the lock")
 }
 
@@ -61,6 +68,6 @@ func TestSessionThatEndsWhileItWaitsGetsNoLock(t *testing.T) {
 	}()
 	expect.Eventually(t, "the session is queued", func() bool { return b.Store().Driver.Waiters() == 1 })
 	require.NoError(t, waiter.Close(t.Context()))
-	require.NoError(t, lockOf(b, holder, "k").Unlock(t.Context(), 0))
+	unlock(t, lockOf(b, holder, "k"))
 	require.ErrorIs(t, expect.Receive(t, "the result", result), status.ErrErased)
 }

@@ -24,9 +24,9 @@ func TestQueuedRequestDoesNotAcquireAfterUnlock(t *testing.T) {
 		}()
 	}
 	expect.Eventually(t, "both requests are queued", func() bool { return b.Store().Driver.Waiters() == 2 })
-	require.NoError(t, lockOf(b, holder, "k").Unlock(t.Context(), 0))
+	unlock(t, lockOf(b, holder, "k"))
 	require.NoError(t, expect.Receive(t, "the first result", results))
-	require.NoError(t, lock.Unlock(t.Context(), 0))
+	unlock(t, lock)
 	if err := expect.Receive(t, "the second result", results); err != nil { // or it has shared the tenure
 		require.ErrorIs(t, err, status.ErrBusy)
 	}
@@ -41,7 +41,7 @@ func TestRequestWithDelayedFirstCheckFailsAfterUnlock(t *testing.T) {
 	require.NoError(t, err)
 	_, err = lock.Request(t.Context(), arrived.Add(-time.Hour), 0)
 	require.ErrorIs(t, err, status.ErrBusy, "the record of an unlock may have expired")
-	require.NoError(t, lock.Unlock(t.Context(), 0))
+	unlock(t, lock)
 	_, err = lock.Request(t.Context(), arrived, 0)
 	require.ErrorIs(t, err, status.ErrBusy)
 }
@@ -55,5 +55,6 @@ func TestUnlockWithTokenKeepsLaterAcquisition(t *testing.T) {
 	second, err := acquire(t, lock, 0)
 	require.NoError(t, err)
 	require.ErrorIs(t, lock.Unlock(t.Context(), first), status.ErrErased)
+	require.ErrorIs(t, lock.Unlock(t.Context(), 0), coord.ErrTokenRequired)
 	require.NoError(t, lock.Unlock(t.Context(), second))
 }

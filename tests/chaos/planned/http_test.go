@@ -179,7 +179,7 @@ func (w *world) takeTurn() error {
 		if err != nil {
 			return err
 		}
-		_, err = w.send("DELETE /v1/locks/"+TurnKey+"?session="+id, "")
+		_, err = w.send(fmt.Sprintf("DELETE /v1/locks/%s?session=%s&token=%d", TurnKey, id, token), "")
 		return err
 	})
 }
