@@ -19,9 +19,9 @@ init(Device) ->
     {noreply, device()} | {noreply, device(), {continue, register}}.
 handle_continue(register, {Id, Firmware} = Device) ->
     Value = #{pid => self(), firmware => Firmware},
-    case paxos_kv:lock(Id, [{bucket, devices}, {value, Value}, {timeout, infinity}]) of
-        {ok, Lock} ->
-            _ = monitor(process, Lock), % it exits when another process may register the id
+    Options = [{bucket, devices}, {value, Value}, {timeout, infinity}, {on_loss, notify}],
+    case paxos_kv:lock(Id, Options) of
+        {ok, _Lock} ->
             {noreply, Device};
         {error, invalid_value} -> % too few members can reach this node yet
             timer:sleep(1000),
@@ -30,7 +30,7 @@ handle_continue(register, {Id, Firmware} = Device) ->
 
 -spec handle_info(term(), device()) ->
     {noreply, device()} | {noreply, device(), {continue, register}}.
-handle_info({'DOWN', _, process, _Lock, _}, Device) ->
+handle_info({paxos_kv, _Lock, {lost, _, _, _}}, Device) -> % another process may register the id
     {noreply, Device, {continue, register}};
 handle_info(_Message, Device) ->
     {noreply, Device}.

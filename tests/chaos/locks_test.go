@@ -111,7 +111,7 @@ func (w *world) lockInGo(r *rand.Rand) *hold {
 // lock acquires the lock, or returns nil. The evaluator keeps the lock's process in its dictionary.
 func (l library) lock() *hold {
 	token, err := strconv.ParseUint(l.node.Eval(`(fun({ok, Lock, {Token, _, _}}) -> put(lock, Lock), Token; (Error) -> Error end)(
-		paxos_kv:lock(<<%q>>, [rev, {timeout, %d}]))`, agent.LockKey, lockWait.Milliseconds()), 10, 64)
+		paxos_kv:lock(<<%q>>, [rev, {on_loss, notify}, {timeout, %d}]))`, agent.LockKey, lockWait.Milliseconds()), 10, 64)
 	if err != nil {
 		return nil
 	}

@@ -33,7 +33,7 @@ func TestErlangHoldersSurviveFailover(t *testing.T) {
 			beam.AwaitEval(t, e, "length(nodes(connected))", "3")
 			e.Eval("%s", waiterEval)
 			e.Eval("ok = single:supervise(), ok = paxos_kv_names:register(name, self()), " +
-				"{ok, Lock} = paxos_kv:lock(l), {ok, Released, Rev} = paxos_kv:lock(r, [rev]), Ref = monitor(process, Released), Wait(l, waiter), ok")
+				"{ok, Lock} = paxos_kv:lock(l), {ok, Released, Rev} = paxos_kv:lock(r, [rev]), unlink(Released), Ref = monitor(process, Released), Wait(l, waiter), ok")
 			runs(t, []*beam.Node{e})
 			const entries = "{whereis(single), [paxos_kv:get(K, [rev]) || K <- [l, {paxos_kv_names, name}, {paxos_kv_singleton, single}]]}"
 			before := e.Eval(entries)

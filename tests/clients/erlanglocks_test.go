@@ -75,7 +75,7 @@ func TestErlangLockHasOneHolder(t *testing.T) {
 	require.Equal(t, "ok", a.Eval("receive {go, Unlocked} -> Unlocked after 30000 -> nothing end"))
 
 	// The holder's node goes, and then the store does.
-	a.Eval("{Waiting, Ref} = spawn_monitor(fun() -> {ok, L} = paxos_kv:lock(l, #{timeout => infinity}), true = link(L), " +
+	a.Eval("{Waiting, Ref} = spawn_monitor(fun() -> {ok, _} = paxos_kv:lock(l, #{timeout => infinity}), " +
 		"Before ! linked, receive after infinity -> ok end end), ok")
 	b.Kill()
 	require.Equal(t, "{ok,'"+a.Name+"'}", a.Eval("receive linked -> paxos_kv:get(l) after 30000 -> nothing end"))

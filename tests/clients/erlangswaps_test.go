@@ -59,7 +59,7 @@ func TestErlangHoldersSurviveChangesUntilDeleted(t *testing.T) {
 		{"paxos_kv:renew(lease, Second, Until) =:= {ok, me, Third}", "true"},
 		{"{ok, Lock, Token} = paxos_kv:lock(l, [rev, {bucket, jobs}]), [{ok, _, _} = paxos_kv:set_lock(Lock, V) || V <- [1, 2]], " +
 			"{ok, 2, _, Token} = paxos_kv:get(l, [since, {bucket, jobs}]), [paxos_kv:unlock(Lock), paxos_kv:get(l, [{bucket, jobs}])]", "[ok,{error,not_found}]"},
-		{"{ok, Stuck, StuckToken} = paxos_kv:lock(l, [rev]), Ref = monitor(process, Stuck), element(2, paxos_kv:set_lock(Stuck, busy))", "busy"},
+		{"{ok, Stuck, StuckToken} = paxos_kv:lock(l, [rev, {on_loss, notify}]), Ref = monitor(process, Stuck), element(2, paxos_kv:set_lock(Stuck, busy))", "busy"},
 		{"Child = whereis(single), [NameSince, SingleSince] = [Since(Name), Since(Single)], " +
 			"[{ok, _, _} = paxos_kv:update(K, fun({ok, V}) -> V end) || K <- [Name, Single, Name, Single]], " +
 			"[Since(Name), Since(Single), whereis(single)] =:= [NameSince, SingleSince, Child]", "true"},
@@ -70,12 +70,12 @@ func TestErlangHoldersSurviveChangesUntilDeleted(t *testing.T) {
 		{"paxos_kv:renew(lease, First, Until + 3)", "{error,erased}"},
 		// The former holder has not handled its notice yet, and must not change its successor's
 		// value.
-		{"{ok, Late} = paxos_kv:lock(m), erlang:suspend_process(Late), Setter = spawn(fun() -> receive {go, From} -> From ! {set, paxos_kv:set_lock(Late, late, 60000)} end end), " +
+		{"{ok, Late} = paxos_kv:lock(m, [{on_loss, notify}]), erlang:suspend_process(Late), Setter = spawn(fun() -> receive {go, From} -> From ! {set, paxos_kv:set_lock(Late, late, 60000)} end end), " +
 			"Setter ! {go, self()}, ok", "ok"},
 	})
 	beam.AwaitEval(t, e, "process_info(Late, message_queue_len)", "{message_queue_len,1}")
 	beam.Evals(t, e, [][2]string{
-		{"Delete(m), {ok, _} = paxos_kv:lock(m, [{value, next}]), erlang:resume_process(Late), receive {set, Set} -> {Set, paxos_kv:get(m)} end", "{{error,erased},{ok,next}}"},
+		{"Delete(m), {ok, _} = paxos_kv:lock(m, [{value, next}, {on_loss, notify}]), erlang:resume_process(Late), receive {set, Set} -> {Set, paxos_kv:get(m)} end", "{{error,erased},{ok,next}}"},
 		{"Delete(l), receive {'DOWN', Ref, process, _, {lost, l, StuckToken, Cause}} -> Cause after 30000 -> nothing end", "erased"},
 		{"paxos_kv:set_lock(Stuck, late)", "{error,erased}"},
 		{"Delete(Name), Delete(Single)", "ok"},

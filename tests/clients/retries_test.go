@@ -85,7 +85,7 @@ func TestAbandonedLockRequestsHaveNoEffect(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
 	e, asked := failoverClient(t)
-	e.Eval(`Lock = fun(Key) -> Succeeds(fun() -> paxos_kv:lock(Key, [rev, {silence, 4000}]) end) end,
+	e.Eval(`Lock = fun(Key) -> Succeeds(fun() -> paxos_kv:lock(Key, [rev, {silence, 4000}, {on_loss, notify}]) end) end,
 		{ok, First, Old} = Lock(again), Me = self(), ok`)
 	asked.Pause()
 	e.Eval(`Locker = fun() -> {ok, Held, _} = Lock(job), paxos_kv:unlock(Held) end,

@@ -166,6 +166,7 @@ defmodule PaxosKV.Client do
           | {:mutable, boolean}
           | {:since, boolean}
           | {:value, value}
+          | {:on_loss, :link | :notify}
           | {:entries, boolean}
           | {:prefix, term}
           | {:sorted, boolean}
@@ -743,21 +744,20 @@ defmodule PaxosKV.Client do
   another holder keeps the lock for too long. It is `:never_free` if waiting cannot succeed: the key
   is permanent, or the caller already holds it.
 
-  The lock is a process. It exits abnormally as soon as another holder may acquire the key, and
-  when the calling process exits. Call `Process.link(lock)` to exit with it, or monitor it to be
-  notified.
+  The lock is a process that is linked to the caller. As soon as another holder may acquire the
+  key, it exits with `{:lost, key, rev, reason}`, which stops the caller unless that traps exits.
+  The reasons are those of `lost/3`. The lock is released when the caller exits.
 
       iex> {:ok, lock} = PaxosKV.Client.lock(:printer)
-      iex> Process.link(lock)
+      iex> {:ok, _token} = PaxosKV.Client.token(lock)
       iex> PaxosKV.Client.get(:printer) == {:ok, Node.self()}
       true
       iex> PaxosKV.Client.unlock(lock)
       :ok
 
-  With `rev: true` the result is `{:ok, lock, rev}`. Each later holder gets a higher rev. Two
-  holders can overlap briefly, for example when a machine is suspended, so use the rev as a
-  fencing token: send it with every write to the protected resource, and have the resource reject
-  lower revs.
+  With `on_loss: :notify` there is no link, and the caller receives the message
+  `{:paxos_kv, lock, {:lost, key, rev, reason}}` instead. With `rev: true` the result is
+  `{:ok, lock, rev}`.
 
   The key's value is the name of this node, unless the option `:value` is given.
   """
@@ -773,10 +773,22 @@ defmodule PaxosKV.Client do
 
   @doc """
   Releases a lock, and returns when its key is free on all nodes. After an error, the key is
-  erased as soon as there is a quorum.
+  erased as soon as there is a quorum. It removes the link, and flushes the message of a loss from
+  the caller's mailbox.
   """
   @spec unlock(lock, timeout) :: :ok | {:error, reason}
   def unlock(lock, timeout \\ 5000), do: :paxos_kv.unlock(lock, timeout)
+
+  @doc """
+  Returns the fencing token of a lock, which is the first element of its rev. The error is
+  `:erased` if the lock is not held.
+
+  Each later holder gets a higher token. Two holders can overlap briefly, for example when a
+  machine is suspended. So send the token with every write to the protected resource, and have the
+  resource reject lower tokens.
+  """
+  @spec token(lock) :: {:ok, pos_integer} | {:error, reason}
+  def token(lock), do: :paxos_kv.token(lock)
 
   @doc """
   Changes the value of a held lock's key. The lock and its fencing token stay. The error is

@@ -93,6 +93,7 @@
          try_lock/2,
          unlock/1,
          unlock/2,
+         token/1,
          once/2,
          once/3]).
 
@@ -178,6 +179,8 @@
     since | {since, boolean()} |
     %% The value of a lock's key (default: the name of this node).
     {value, value()} |
+    %% How the caller of a lock learns of its loss: see lock/2.
+    {on_loss, link | notify} |
     %% Retry until the timeout, return {error, no_quorum}, or exit with no_quorum.
     {no_quorum, retry | return | fail} |
     {timeout, timeout()} |
@@ -816,18 +819,18 @@ lock(Key) ->
 %% for too long. It is never_free if waiting cannot succeed: the key is permanent, or the caller
 %% holds it.
 %%
-%% The lock is a process. It exits abnormally as soon as another holder may acquire the key, and
-%% when the calling process exits. Call `link(Lock)' to exit with it, or monitor it to be notified.
+%% The lock is a process that is linked to the caller. As soon as another holder may acquire the
+%% key, it exits with `{lost, Key, Rev, Reason}', which stops the caller unless that traps exits.
+%% The reasons are those of lost/3. The lock is released when the caller exits.
 %% ```
 %% {ok, Lock} = paxos_kv:lock(printer),
-%% true = link(Lock),
-%% ok = print(),
+%% {ok, Token} = paxos_kv:token(Lock),
+%% ok = print(Token),
 %% ok = paxos_kv:unlock(Lock).
 %% '''
-%% With the option rev the result is `{ok, Lock, Rev}'. Each later holder gets a higher rev. Two
-%% holders can overlap briefly, for example when a machine is suspended, so use the rev as a fencing
-%% token: send it with every write to the protected resource, and have the resource reject lower
-%% revs.
+%% With the option `{on_loss, notify}' there is no link, and the caller receives the message
+%% `{paxos_kv, Lock, {lost, Key, Rev, Reason}}' instead. With the option rev the result is
+%% `{ok, Lock, Rev}'.
 %%
 %% The key's value is the name of this node, unless the option value is given. The other options are
 %% bucket, at, timeout, and silence as for lost/3.
@@ -851,10 +854,21 @@ unlock(Lock) ->
     unlock(Lock, 5000).
 
 %% @doc Releases a lock, and returns when its key is free on all nodes. After an error, the key is
-%% erased as soon as there is a quorum.
+%% erased as soon as there is a quorum. It removes the link, and flushes the message of a loss from
+%% the caller's mailbox.
 -spec unlock(lock(), timeout()) -> ok | {error, reason()}.
 unlock(Lock, Timeout) ->
     paxos_kv_lock:unlock(Lock, Timeout).
+
+%% @doc Returns the fencing token of a lock, which is the first element of its rev. The error is
+%% erased if the lock is not held.
+%%
+%% Each later holder gets a higher token. Two holders can overlap briefly, for example when a
+%% machine is suspended. So send the token with every write to the protected resource, and have the
+%% resource reject lower tokens.
+-spec token(lock()) -> {ok, pos_integer()} | {error, reason()}.
+token(Lock) ->
+    paxos_kv_lock:token(Lock).
 
 %% @equiv set_lock(Lock, Value, 5000)
 -spec set_lock(lock(), value()) -> changed().

@@ -1,12 +1,15 @@
 %% @private Distributed locks: see paxos_kv:lock/2. A lock is a process, and the lock's key is tied
 %% to it. The process exits when the lock is unlocked, the caller exits, or another holder may have
-%% the key.
+%% the key. Only a loss reaches the caller: through their link, or as a message.
 -module(paxos_kv_lock).
 
 -behaviour(gen_server).
 
+-include_lib("kernel/include/logger.hrl").
+
 -export([lock/3,
          unlock/2,
+         token/1,
          set/3,
          context/0,
          act_for/1,
@@ -26,7 +29,7 @@
 -type state() ::
     {new, Owner :: reference()} |
     {waiting, gen_server:from(), Owner :: reference(), paxos_kv_holder:pending()} |
-    {holding, paxos_kv_holder:hold()}.
+    {holding, Caller :: pid(), paxos_kv_holder:hold()}.
 
 %% The maximum number of the caller's locks that a request lists. The store accepts 1000 processes.
 -define(MAX_LISTED, 200).
@@ -36,13 +39,17 @@
 %% one needs no collection.
 -define(HIBERNATE_AFTER, 20).
 -define(HEAP_SIZE, 987).
+%% How long token/1 waits for a lock that is being unlocked, in milliseconds.
+-define(TOKEN_TIMEOUT, 5000).
 
 %% @doc Acquires the lock on Key for the caller. As a tail call it survives code reloads.
 -spec lock(lock | try_lock, paxos_kv:key(), paxos_kv_options:call()) ->
     {ok, pid()} | {ok, pid(), paxos_kv:rev()} | {error, term()}.
 lock(How, Key, #{wire := Wire} = Call) ->
     Held = held(id(Key, Call)),
-    Listed = Call#{wire := [resume, {held, Held} | [Option || Option <- Wire, Option =/= rev]]},
+    Sent = [Option || Option <- proplists:delete(on_loss, Wire), Option =/= rev],
+    Listed = Call#{wire := [resume, {held, Held} | Sent],
+                   on_loss => proplists:get_value(on_loss, lists:reverse(Wire), link)},
     attempt({How, Key, []}, Listed, lists:member(rev, Wire)).
 
 id(Key, #{wire := Wire}) ->
@@ -82,7 +89,7 @@ init(Caller) ->
     {noreply, state()} | {reply, term(), state()}.
 handle_call({acquire, Request, Call}, From, {new, Owner}) ->
     await(paxos_kv_holder:send_request(Request, Call#{owner => Owner}), From, Owner);
-handle_call(hold, _, {holding, Hold} = S) ->
+handle_call(hold, _, {holding, _, Hold} = S) ->
     {reply, Hold, S};
 handle_call(_, _, S) ->
     {reply, {error, bad_request}, S}.
@@ -100,36 +107,66 @@ handle_info({'DOWN', Owner, process, _, _}, {waiting, _, Owner, _} = S) ->
     {stop, normal, S};
 handle_info(Message, {waiting, From, Owner, Pending}) ->
     await(paxos_kv_holder:check_response(Message, Pending), From, Owner);
-handle_info({unlock, Alias, Deadline}, {holding, Hold} = S) ->
+handle_info({unlock, Alias, Deadline}, {holding, Caller, Hold} = S) ->
+    true = unlink(Caller), % another process may be unlocking
     #{what := {lost, Key, Rev}, call := #{wire := Wire} = Call} = Hold,
     Unlock = Call#{deadline := Deadline, wire := [B || {bucket, _} = B <- Wire]},
     Alias ! {Alias, paxos_kv_holder:request(release, {unlock, Key, Rev, []}, Unlock)},
     {stop, normal, S};
-handle_info({'DOWN', Owner, process, _, _}, {holding, #{call := #{owner := Owner}} = Hold}) ->
-    exit_lost(erased, Hold);
-handle_info(Message, {holding, Hold}) ->
+handle_info({'DOWN', Owner, process, _, _}, {holding, _, #{call := #{owner := Owner}} = Hold}) ->
+    paxos_kv_reload:exit_quietly(loss(erased, Hold));
+handle_info(Message, {holding, Caller, Hold}) ->
     case paxos_kv_holder:handle(Message, Hold, fun(_) -> ok end) of
         {ok, Next} ->
-            {noreply, {holding, Next}};
+            {noreply, {holding, Caller, Next}};
         {lost, Reason} ->
-            exit_lost(Reason, Hold)
+            Loss = loss(Reason, Hold),
+            report(Loss, Caller, Hold),
+            paxos_kv_reload:exit_quietly(Loss)
     end.
 
 await({pending, Pending}, From, Owner) ->
     {noreply, {waiting, From, Owner, Pending}};
-await({ok, #{what := {lost, _, Rev}} = Hold}, From, _) ->
+await({ok, Hold}, {Caller, _} = From, _) ->
+    #{what := {lost, _, Rev}, call := #{on_loss := OnLoss}} = Hold,
+    _ = OnLoss =:= link andalso link_caller(Caller),
     gen_server:reply(From, {self(), Rev}),
-    {noreply, {holding, Hold}};
+    {noreply, {holding, Caller, Hold}};
 await(Error, _, _) ->
     paxos_kv_reload:exit_quietly(Error).
 
--spec exit_lost(atom(), paxos_kv_holder:hold()) -> no_return().
-exit_lost(Reason, #{what := {lost, Key, Rev}}) ->
-    paxos_kv_reload:exit_quietly({lost, Key, Rev, Reason}).
+%% The link begins with the tenure, so a failed attempt sends the caller no exit signal.
+link_caller(Caller) ->
+    try
+        link(Caller)
+    catch
+        error:noproc ->
+            false % its DOWN follows
+    end.
 
-%% @doc Releases a lock, and returns when its key is free.
+loss(Reason, #{what := {lost, Key, Rev}}) ->
+    {lost, Key, Rev, Reason}.
+
+%% A process that an exit signal stops logs nothing. Another process logs for it, because a logger
+%% under load would delay the signal.
+report(Loss, Caller, #{call := #{on_loss := notify}}) ->
+    Caller ! {paxos_kv, self(), Loss},
+    ok;
+report({lost, Key, _, Reason}, Caller, _) ->
+    {links, Links} = process_info(self(), links),
+    Log = fun() ->
+              ?LOG_WARNING("paxos_kv: sending an exit signal to ~p, because it may have lost the "
+                           "lock on ~0tp: ~p; to receive a message instead, pass the option "
+                           "{on_loss, notify} to the lock", [Caller, Key, Reason])
+          end,
+    _ = lists:member(Caller, Links) andalso paxos_kv_spawn:attempt(fun() -> spawn(Log) end),
+    ok.
+
+%% @doc Releases a lock, and returns when its key is free. A simultaneous loss neither stops the
+%% caller nor leaves a message.
 -spec unlock(pid(), timeout()) -> ok | {error, paxos_kv:reason()}.
 unlock(Lock, Timeout) ->
+    true = unlink(Lock),
     Deadline = paxos_kv_retry:deadline(Timeout),
     Ref = erlang:monitor(process, Lock, [{alias, demonitor}]),
     Lock ! {unlock, Ref, Deadline},
@@ -145,7 +182,29 @@ unlock(Lock, Timeout) ->
         {Ref, Reply} ->
             Reply
     after 0 ->
+        flush_loss(Lock),
         Result
+    end.
+
+%% It scans the whole mailbox, so it is skipped for a lock that has replied.
+flush_loss(Lock) ->
+    receive
+        {'EXIT', Lock, _} ->
+            flush_loss(Lock);
+        {paxos_kv, Lock, {lost, _, _, _}} ->
+            flush_loss(Lock)
+    after 0 ->
+        ok
+    end.
+
+%% @doc Returns the fencing token of a held lock.
+-spec token(pid()) -> {ok, pos_integer()} | {error, erased | timeout}.
+token(Lock) ->
+    case hold(Lock, ?TOKEN_TIMEOUT) of
+        #{what := {lost, _, {Token, _, _}}} ->
+            {ok, Token};
+        Error ->
+            Error
     end.
 
 %% @doc Changes the value of a lock. The caller sends the requests, because the lock must stay ready
@@ -153,9 +212,16 @@ unlock(Lock, Timeout) ->
 -spec set(pid(), paxos_kv:value(), timeout()) -> paxos_kv:changed().
 set(Lock, Value, Timeout) ->
     Deadline = paxos_kv_retry:deadline(Timeout),
-    try gen_server:call(Lock, hold, paxos_kv_retry:left(Deadline)) of
+    case hold(Lock, paxos_kv_retry:left(Deadline)) of
         #{what := {lost, Key, Rev}, call := Call} ->
-            paxos_kv_update:run(Key, fun(_) -> Value end, Rev, Call#{deadline := Deadline})
+            paxos_kv_update:run(Key, fun(_) -> Value end, Rev, Call#{deadline := Deadline});
+        Error ->
+            Error
+    end.
+
+hold(Lock, Timeout) ->
+    try
+        gen_server:call(Lock, hold, Timeout)
     catch
         exit:{timeout, _} ->
             {error, timeout};

@@ -17,7 +17,7 @@
 -spec once(paxos_kv:key(), fun(() -> Value), paxos_kv_options:call()) ->
     {ok, Value} | {error, paxos_kv:reason()}.
 once(Key, Fun, #{wire := Wire} = Call) ->
-    Unless = Call#{wire := [{unless, Key} | Wire]},
+    Unless = Call#{wire := [{unless, Key}, {on_loss, notify} | Wire]},
     paxos_kv_reload:then({paxos_kv_lock, lock, [lock, {once, Key}, Unless]},
                          {?MODULE, on_lock, [Key, Fun, Call]}).
 

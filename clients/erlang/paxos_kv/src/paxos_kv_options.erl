@@ -29,7 +29,9 @@
     deadline => paxos_kv_retry:deadline(),
     lost => node() | undefined,
     send => fun(),
-    owner => reference()
+    owner => reference(),
+    %% Set by paxos_kv_lock.
+    on_loss => link | notify
 }.
 
 -define(IS_FLAG(Name),
@@ -80,7 +82,7 @@ read([Flag | More], Kind, Call) when ?IS_FLAG(Flag) ->
 read([{silence, Ms} | _], _, _) when is_integer(Ms), Ms > ?MAX_SILENCE ->
     bad_request("option silence takes at most ~b milliseconds", [?MAX_SILENCE]);
 read([{Name, Value} | More], Kind, Call) ->
-    case option(Name) of
+    case option(Name, Kind) of
         {Kinds, Expected, IsValid} ->
             case {lists:member(Kind, Kinds), IsValid(Value)} of
                 {false, _} ->
@@ -109,6 +111,11 @@ with(Kind, Options, Fun) ->
     end.
 
 %% Returns the kinds of call that accept an option, a description of its value, and a validator.
+option(on_loss, lock) ->
+    {[lock], "link or notify", fun(V) -> V =:= link orelse V =:= notify end};
+option(Name, _) ->
+    option(Name).
+
 option(timeout) ->
     {[name | ?ALL], "milliseconds or infinity", fun is_timeout/1};
 option(at) ->

@@ -36,7 +36,8 @@ full_connection_is_no_node() ->
     {Peer, Node} = paxos_kv_fake:start_peer(Store),
     Options = [{at, Node}, {silence, 600000}],
     {ok, _} = paxos_kv:lost(k, ?REV, Options), % these two start the leases
-    {ok, _} = paxos_kv:lock(first, Options),
+    {ok, Lock} = paxos_kv:lock(first, Options),
+    true = unlink(Lock),
     OsPid = paxos_kv_fake:pause(Node),
     try
         %% It exceeds all buffers, so the connection stays full.

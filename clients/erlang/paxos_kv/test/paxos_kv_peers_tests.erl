@@ -576,13 +576,13 @@ t_killed_lease_is_replaced(Peers) ->
     %% The failover of an earlier test's watch may have started the lease on a learner.
     [Lease] = [Pid || {{{'PaxosKV.Proposer', _}, _}, Pid, _} <- ets:tab2list(paxos_kv_lease)],
     ok = paxos_kv_sup:stop(Lease, kill, 10000),
-    ?assertMatch({ok, _}, paxos_kv:lock(second, At)).
+    {ok, Second} = paxos_kv:lock(second, At),
+    ok = paxos_kv:unlock(Second).
 
 t_lock_is_lost_when_the_application_stops(_) ->
-    {ok, Lock, Rev} = paxos_kv:lock(k, [rev]),
-    Ref = monitor(process, Lock),
+    {ok, Lock, Rev} = paxos_kv:lock(k, [rev, {on_loss, notify}]),
     ok = application:stop(paxos_kv),
-    ?assertEqual({'DOWN', Ref, process, Lock, {lost, k, Rev, closed}}, next()),
+    ?assertEqual({paxos_kv, Lock, {lost, k, Rev, closed}}, next()),
     ?assertEqual({error, not_started}, paxos_kv:lock(k)),
     {ok, _} = application:ensure_all_started(paxos_kv).
 
@@ -690,6 +690,7 @@ t_hung_nodes_cause_timeouts_and_loss_notice(Peers) ->
     {ok, v, Rev} = paxos_kv:put(k, v, [rev, {pid, self()}]),
     {ok, Watch} = paxos_kv:lost(k, Rev, [{silence, 2000}]),
     {ok, Lock} = paxos_kv:lock(l, [{silence, 2000}]),
+    true = unlink(Lock),
     Ref = monitor(process, Lock),
     OsPids = [paxos_kv_fake:pause(Node) || {_, Node} <- Peers],
     try

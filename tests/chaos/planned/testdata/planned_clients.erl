@@ -98,7 +98,7 @@ use_process() ->
     end.
 
 take_turn() ->
-    {ok, Lock, {Token, _, _}} = paxos_kv:lock(<<"turn">>, [rev | ?OPTIONS]),
+    {ok, Lock, {Token, _, _}} = paxos_kv:lock(<<"turn">>, [rev, {on_loss, notify} | ?OPTIONS]),
     planned_journal:add(locked, "turn", Token, ""),
     Steps = [{if_held, <<"turn">>, Token}, {set, <<"guarded">>, atom_to_binary(node())}],
     Committed = paxos_kv:commit(Steps, ?OPTIONS),
@@ -168,10 +168,9 @@ follow(Watch, Last) ->
     end.
 
 hold() ->
-    {ok, Lock} = paxos_kv:lock({held, make_ref()}, ?OPTIONS),
-    Monitor = monitor(process, Lock),
+    {ok, Lock} = paxos_kv:lock({held, make_ref()}, [{on_loss, notify} | ?OPTIONS]),
     receive
-        {'DOWN', Monitor, _, _, Reason} ->
+        {paxos_kv, Lock, Reason} ->
             error({holder_was_notified, Reason})
     end.
 
