@@ -24,6 +24,7 @@ func (a actor) commitSteps() {
 	switch {
 	case c.hasSucceeded:
 		a.do("replies, and reads the record", nil, a.finishCommit)
+		a.do("learns that its commit has succeeded", nil, a.confirmByCommit)
 	case a.mayCommit(c.latest):
 		a.do("commits", nil, func() {
 			a.applyCommit()
@@ -65,7 +66,7 @@ func (a actor) conditions() revs { return revs{a.known.record, a.known.messages 
 
 func (a actor) sendCommit() {
 	a.saving, a.open = a.open, group{}
-	a.saving.state = a.state
+	a.saving.state, a.committing = a.state, a.arrived
 	a.commit = commit{latest: a.conditions()}
 	switch a.mutant {
 	case postBeforeCommit:
@@ -127,6 +128,7 @@ func (a actor) writeHint() {
 func (a actor) recordHistory() {
 	g := a.saving
 	a.require(!a.ended().intersects(g.requests()), repeatedRequest)
+	a.require(!a.voided.intersects(g.requests()), voidTimerCommits)
 	a.applied |= g.applied
 	a.rejected |= g.rejected
 	a.canceled |= g.cancels &^ a.ended()

@@ -1,6 +1,6 @@
-// Package entitymodel checks the design of keyed calls and messages. It explores all states of
-// small scenarios, and then breaks one rule at a time, which must violate an invariant. With -v it
-// prints the shortest schedule for each mutant.
+// Package entitymodel checks the design of replies, keyed calls and messages. It explores all
+// states of small scenarios, and then breaks one rule at a time, which must violate an invariant.
+// With -v it prints the shortest schedule for each mutant.
 //
 // The model shares no code with the runtimes, and checks only safety. It has these rules:
 //
@@ -13,6 +13,9 @@
 //  7. Cancel: a canceled timer does not run.
 //  8. Batch: nothing reveals a state before its save.
 //  9. Restore: messages are written only if the cluster then equals the backup.
+//  10. Confirmation: a reply without a save waits for a survey or a commit that began after its
+//     request arrived.
+//  11. Delete: the timers of a deleted entity are removed before its successor handles a request.
 //
 // The store is assumed to be correct: reads are linearizable, and transactions atomic. A host may
 // claim an entity at any time, while the instance on the other host continues. An instance may read

@@ -39,6 +39,7 @@ func (m *model) environmentSteps() {
 
 func (m *model) deleteEntity() {
 	m.deleted |= m.records[0].state
+	m.voided |= m.messages & m.timers
 	m.records[0] = record{}
 	m.changeRevs(0, revs{record: true})
 	if m.mutant == deleteErasesReceipts {

@@ -25,10 +25,17 @@ func (a actor) steps() {
 	// This step also stands for every failed commit. A transaction that commits after it is
 	// equivalent to one that commits just before it.
 	a.do("is killed", nil, a.kill)
+	if a.sweep != swept {
+		a.sweepSteps()
+		return
+	}
 	a.commitSteps()
+	a.surveySteps()
 	for _, r := range a.requests {
 		switch {
 		case r.receiver != a.entity:
+		case r.kind == read:
+			a.readSteps(r)
 		case a.queued.contains(r.id):
 			a.handlerSteps(r)
 			if r.kind == keyedCall {
@@ -60,6 +67,9 @@ func (a actor) claimSteps() {
 		a.changeRevs(a.entity, revs{record: true})
 		a.record().owner = a.asOwner()
 		*a.instance = instance{isAlive: true, known: revs{record: true}, state: a.record().state}
+		if a.needsSweep() {
+			a.sweep = listing
+		}
 	})
 }
 

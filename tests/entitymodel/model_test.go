@@ -54,9 +54,22 @@ var (
 		request{kind: keyedCall, posts: setOf(1), mayReject: true},
 		request{kind: message, keepsState: true, posts: setOf(2)},
 		request{kind: message, receiver: 1})
+	twoReads = newScenario("two reads beside a successor", bounds{maxClaims: 2},
+		request{},
+		request{kind: read},
+		request{kind: read})
+	readAndSaves = newScenario("a read beside saves", bounds{maxClaims: 2},
+		request{},
+		request{},
+		request{kind: read})
+	deletedTimers = newScenario("timers of a deleted entity", bounds{maxClaims: 3, maxTime: timerTime, hasDeletes: true},
+		request{posts: setOf(1)},
+		request{kind: message, isTimer: true},
+		request{posts: setOf(3)},
+		request{kind: message, isTimer: true})
 
 	scenarios = []*scenario{twoKeys, once, onceUntil, onceRetained, deploy, deployWithOldCaller, batch, alarm, transfer,
-		faultySequence, droppedMiddle, canceledMiddle, restoredChain}
+		faultySequence, droppedMiddle, canceledMiddle, restoredChain, twoReads, readAndSaves, deletedTimers}
 )
 
 func TestInvariantsHoldInEveryState(t *testing.T) {

@@ -74,6 +74,15 @@ const (
 	restoreIgnoresRecords   mutant = "rule 9: a restore ignores changed records"
 	restoreIgnoresMessages  mutant = "rule 9: a restore ignores later messages"
 	restoreIgnoresReceipts  mutant = "rule 9: a restore ignores later receipts"
+
+	confirmationSkipped   mutant = "rule 10: a reply without a save is not confirmed"
+	surveyIgnoresRev      mutant = "rule 10: a survey confirms any rev"
+	earlierSurveyConfirms mutant = "rule 10: a survey confirms a request that arrived after its start"
+	earlierCommitConfirms mutant = "rule 10: a commit confirms a request that arrived after its start"
+	readBeforeSave        mutant = "rule 10: a confirmed reply precedes the save of the state that it has seen"
+
+	sweepSkipped     mutant = "rule 11: a start without a state leaves the timers"
+	sweepUnconfirmed mutant = "rule 11: the listed timers are deleted without a confirmation"
 )
 
 var detections = []struct {
@@ -142,6 +151,15 @@ var detections = []struct {
 	{restoreIgnoresRecords, restoredChain, wrongState},
 	{restoreIgnoresMessages, restoredChain, messageWithoutCommit},
 	{restoreIgnoresReceipts, restoredChain, receiptWithoutCommit},
+
+	{confirmationSkipped, twoReads, staleReply},
+	{surveyIgnoresRev, twoReads, staleReply},
+	{earlierSurveyConfirms, twoReads, staleReply},
+	{earlierCommitConfirms, readAndSaves, staleReply},
+	{readBeforeSave, readAndSaves, unsavedStateRevealed},
+
+	{sweepSkipped, deletedTimers, voidTimerCommits},
+	{sweepUnconfirmed, deletedTimers, lostMessage},
 }
 
 func TestEachMutantViolatesAnInvariant(t *testing.T) {

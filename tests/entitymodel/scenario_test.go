@@ -8,6 +8,7 @@ const (
 	plainCall requestKind = iota
 	keyedCall
 	message
+	read
 )
 
 // A request is a call or a message, with the behaviour of its handler.
@@ -40,7 +41,7 @@ type request struct {
 
 // change returns what the handler adds to the state.
 func (r *request) change() set {
-	if r.keepsState {
+	if r.keepsState || r.kind == read {
 		return 0
 	}
 	return r.id
@@ -56,9 +57,9 @@ type bounds struct {
 type scenario struct {
 	name string
 	bounds
-	requests                  []*request
-	entities                  int
-	allMessages, alarmSetters set
+	requests                          []*request
+	entities                          int
+	allMessages, timers, alarmSetters set
 }
 
 func newScenario(name string, b bounds, requests ...request) *scenario {
@@ -68,6 +69,9 @@ func newScenario(name string, b bounds, requests ...request) *scenario {
 		s.requests = append(s.requests, &r)
 		s.entities = max(s.entities, r.receiver+1)
 		s.allMessages |= r.posts
+		if r.isTimer {
+			s.timers |= r.id
+		}
 		if r.setsAlarm {
 			s.alarmSetters |= r.id
 		}

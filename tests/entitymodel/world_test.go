@@ -39,6 +39,8 @@ type world struct {
 	claims uint8
 	// delivered has the plain calls that have reached an instance, which each does once.
 	delivered set
+	// earlierChanges has the stored state at the arrival of each read. No rule reads it.
+	earlierChanges [maxRequests]set
 	// refused has the calls whose caller was given an error that means "not handled".
 	refused set
 	// backoffs has the messages with a backoff swap in flight that has their current rev.
@@ -79,8 +81,8 @@ type history struct {
 	// applied and rejected have the requests whose success or declared error has committed.
 	applied, rejected set
 	canceled, dropped set
-	// deleted has the changes that were deleted with their entity.
-	deleted set
+	// deleted has the changes that were deleted with their entity, and voided the timers.
+	deleted, voided set
 }
 
 func (h history) committed() set { return h.applied | h.rejected }
@@ -108,6 +110,10 @@ type instance struct {
 	// open is the group that handlers join while the group saving is committed.
 	open, saving group
 	commit       commit
+	replies
+	// listed has the timers that the sweep has found.
+	sweep  sweepPhase
+	listed set
 }
 
 // A group is the result of the handlers that share a save.
@@ -146,7 +152,7 @@ func (m *model) checkInvariants() {
 		m.require(!r.setsAlarm || m.hasHint, lostAlarm)
 	}
 	m.require(m.records[0].state|m.records[1].state|m.deleted == changes, wrongState)
-	m.require((m.messages | m.ended()).contains(posted), lostMessage)
+	m.require((m.messages | m.ended() | m.voided).contains(posted), lostMessage)
 	m.require(posted.contains(m.messages), messageWithoutCommit)
 	m.require(!m.messages.intersects(m.ended()), endedMessagePending)
 	m.require(!m.refused.intersects(m.applied), refusedCallApplied)
@@ -168,5 +174,7 @@ const (
 	wrongOrder           violation = "a message commits before its predecessor has ended"
 	canceledTimerRuns    violation = "a canceled timer runs"
 	unsavedStateRevealed violation = "an unsaved state is revealed"
+	staleReply           violation = "a reply lacks a change that preceded its request"
+	voidTimerCommits     violation = "a timer of a deleted entity commits"
 	lostAlarm            violation = "an alarm has no hint"
 )
