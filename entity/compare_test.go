@@ -1,9 +1,11 @@
 package entity_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv"
@@ -11,8 +13,6 @@ import (
 	"github.com/paxoskv/paxoskv/entity/entitytest"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
-
-func comparing(id string) entity.Key { return entity.Key{ID: id, Retention: time.Hour, Compare: true} }
 
 func TestReusedKeyIsRefused(t *testing.T) {
 	t.Parallel()
@@ -31,25 +31,20 @@ func TestReusedKeyIsRefused(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, want, reply.Text)
 			}
-			requireReply("5", "5", comparing("pay"))
-			_, err := n.replace.OnceAs(n.ctx, n.on, "a", &note{Text: "700"}, comparing("pay"))
+			requireReply("5", "5", keyForAnHour("pay"))
+			_, err := n.replace.OnceAs(n.ctx, n.on, "a", &note{Text: "700"}, keyForAnHour("pay"))
 			require.ErrorIs(t, err, entity.ErrKeyReused)
 			require.NotErrorIs(t, err, paxoskv.ErrIndeterminate)
-			_, err = n.run.OnceAs(n.ctx, n.on, "a", &note{Text: "5"}, comparing("pay"))
+			_, err = n.run.OnceAs(n.ctx, n.on, "a", &note{Text: "5"}, keyForAnHour("pay"))
 			require.ErrorIs(t, err, entity.ErrKeyReused, "the method is not compared")
-			requireReply("5", "5", comparing("pay"))
+			requireReply("5", "5", keyForAnHour("pay"))
 			require.Equal(t, "5", n.text())
-
-			// Both calls need the option.
-			requireReply("5", "700", entity.Key{ID: "pay", Retention: time.Hour})
-			requireReply("6", "6", entity.Key{ID: "plain", Retention: time.Hour})
-			requireReply("6", "700", comparing("plain"))
 
 			// A rejection saves no state, and is compared too.
 			n.script.Store(func(*note, *entity.Context) error { return errSoldOut })
-			_, err = n.run.OnceAs(n.ctx, n.on, "a", 1, comparing("rejected"))
+			_, err = n.run.OnceAs(n.ctx, n.on, "a", 1, keyForAnHour("rejected"))
 			require.Equal(t, errSoldOut, err)
-			_, err = n.run.OnceAs(n.ctx, n.on, "a", 2, comparing("rejected"))
+			_, err = n.run.OnceAs(n.ctx, n.on, "a", 2, keyForAnHour("rejected"))
 			require.ErrorIs(t, err, entity.ErrKeyReused)
 		})
 	}
@@ -61,7 +56,7 @@ func TestConcurrentReuseOfKeyIsRefused(t *testing.T) {
 		busy := newGate(t)
 		send := func(key string, s script) pending {
 			number := r.register(s)
-			return inBackground(func() (string, error) { return r.play.OnceAs(r.ctx, r.Node(0), "a", number, comparing(key)) })
+			return inBackground(func() (string, error) { return r.play.OnceAs(r.ctx, r.Node(0), "a", number, keyForAnHour(key)) })
 		}
 		running := send("running", onFirstRun(busy.pass, appendText("a")))
 		busy.awaitEntered(t)
@@ -89,7 +84,7 @@ func TestConcurrentReuseOfKeyIsRefused(t *testing.T) {
 func TestFingerprintBelongsToOneReceipt(t *testing.T) {
 	t.Parallel()
 	r := startRepeating(t, false)
-	key := comparing("key")
+	key := keyForAnHour("key")
 	_, err := r.play.OnceAs(r.ctx, r.Node(0), "a", r.register(appendText("a")), key)
 	require.NoError(t, err)
 	receipt, err := r.Store(0).Get(r.ctx, entitykey.ReceiptKey(r.atom(), "a", key.ID))
@@ -100,10 +95,24 @@ func TestFingerprintBelongsToOneReceipt(t *testing.T) {
 	require.NoError(t, r.Store(0).Delete(r.ctx, receipt))
 
 	second := r.register(appendText("b"))
-	for _, key.Compare = range []bool{false, true} {
+	for range 2 {
 		key.Retention = 2 * time.Hour
 		text, err := r.play.OnceAs(r.ctx, r.Node(0), "a", second, key)
 		require.NoError(t, err)
 		require.Equal(t, "ab", text)
 	}
+}
+
+// A caller of release 0.7 sends a fingerprint only on request.
+func TestKeyOfOldCallerIsCompared(t *testing.T) {
+	t.Parallel()
+	r := startRepeating(t, false)
+	options := etf.Map{etf.Atom("key"): []byte("key"), etf.Atom("until"): time.Now().Add(time.Hour).UnixMilli(), etf.Atom("retention"): 1}
+	first := r.register(appendText("a"))
+	request := func(number int64) string { return fmt.Sprintf("{play,%d}", number) }
+	require.Contains(t, r.deliverOnce(request(first), options), "{ok,")
+	require.Equal(t, "{error,key_reused}", r.deliverOnce(request(r.register(appendText("b"))), options))
+	text, err := r.play.OnceAs(r.ctx, r.Node(0), "a", first, keyForAnHour("key"))
+	require.NoError(t, err)
+	require.Equal(t, "a", text)
 }

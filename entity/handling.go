@@ -67,6 +67,7 @@ func (in *instance[S]) HandleCast(scope handlerenv.Scope, request term.Raw) hand
 }
 
 func (in *instance[S]) HandleMessage(scope handlerenv.Scope, request term.Raw) handlerenv.Result {
+	scope.Context = withinMessage(scope.Context)
 	return in.HandleCall(in.withKindDeadline(scope), request)
 }
 
@@ -94,13 +95,9 @@ func (in *instance[S]) handle(scope handlerenv.Scope, request term.Raw) handlere
 	var reply term.Raw
 	hasBegun := false
 	r := in.run(scope, func(c *Context) error {
-		bound, unknown, err := h.bind(argument)
+		bound, err := h.bind(argument)
 		if err != nil {
-			in.env.Logger().Warn("request does not fit the type of its handler", "request", name, "err", err)
-			return ErrBadRequest
-		}
-		if len(unknown) > 0 {
-			in.env.UnknownKeys().Report(in.env.Logger, in.of.Name, name, unknown)
+			return err
 		}
 		hasBegun = true
 		call := func() error {

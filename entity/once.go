@@ -17,7 +17,7 @@ var (
 	ErrExpired = hosting.ErrExpired
 	// ErrNotRepeatable: the entity's host lacks Type.Repeatable. The call was not delivered.
 	ErrNotRepeatable = hosting.ErrNotRepeatable
-	// ErrKeyReused: the key has the receipt of another request; see Key.Compare. The call was not
+	// ErrKeyReused: the key has the receipt of another Method or another request. The call was not
 	// delivered.
 	ErrKeyReused = hosting.ErrKeyReused
 )
@@ -34,10 +34,6 @@ type Key struct {
 	// is kept for at least this long, and at most 366 days, after the call or its Until. Without
 	// Until, a call that comes later counts as new.
 	Retention time.Duration
-	// Compare refuses the call with [ErrKeyReused] if the ID has the receipt of another Method or
-	// another request. Both calls need Compare; otherwise the later one gets the saved reply. The
-	// requests are compared as terms, so a repetition must not differ in a timestamp or a field.
-	Compare bool
 }
 
 // Once sends a keyed call to an entity of a Type with Repeatable. It generates a key, and repeats
@@ -56,24 +52,28 @@ func (m Method[Q, R]) Once(ctx context.Context, on Local, id string, request Q) 
 // OnceAs is [Method.Once] with the caller's key. Any node can repeat the call with that key, and
 // gets the first reply, even if that was an [Error] or the entity has been deleted. A call that was
 // not delivered, as with [ErrUnknownRequest], leaves the key unused.
+//
+// A call with another Method or another request under the same Key.ID returns [ErrKeyReused]. The
+// requests are compared as terms, so a repetition must not differ in a timestamp or a field.
 func (m Method[Q, R]) OnceAs(ctx context.Context, on Local, id string, request Q, key Key) (reply R, _ error) {
 	callKey, err := key.internal()
 	if err != nil {
 		return reply, err
 	}
-	return m(ctx, keying{Local: on, key: callKey, compares: key.Compare}, id, request)
+	return m(ctx, keying{Local: on, key: callKey, isCallers: true}, id, request)
 }
 
 // keying makes a Method send a keyed call.
 type keying struct {
 	Local
-	key      entitykey.CallKey
-	compares bool
+	key entitykey.CallKey
+	// isCallers is false for a generated key, which no other request can have.
+	isCallers bool
 }
 
 // keyFor returns the key of the call with a request.
 func (k keying) keyFor(request any) entitykey.CallKey {
-	if k.compares {
+	if k.isCallers {
 		k.key.Fingerprint = entitykey.Fingerprint(request)
 	}
 	return k.key

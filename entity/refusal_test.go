@@ -91,10 +91,9 @@ func TestRefusalAfterUncertainAttemptIsIndeterminate(t *testing.T) {
 	require.ErrorIs(t, err, paxoskv.ErrIndeterminate, "an uncertain call is reported as not delivered")
 }
 
-// A caller of release 0.6 sends no option refusals, and reports each reply as definite.
-func TestRefusalOfOldCallerHasReceipt(t *testing.T) {
-	t.Parallel()
-	r := startRepeating(t, false)
+// deliverOnce sends a keyed call to the entity a as another host does, and formats the reply.
+func (r *repeating) deliverOnce(request string, options etf.Map) string {
+	t := r.t
 	r.text("other") // waits until the host serves, which is shortly after its key is visible
 	var host entitykey.Host
 	for e, scanErr := range r.Store(0).WithPrefix(entitykey.HostsOf(r.atom())).Scan(r.ctx) {
@@ -104,12 +103,20 @@ func TestRefusalOfOldCallerHasReceipt(t *testing.T) {
 			host = found
 		}
 	}
-	options := etf.Map{etf.Atom("key"): []byte("key"), etf.Atom("until"): time.Now().Add(time.Hour).UnixMilli(), etf.Atom("retention"): 0}
-	deliver := etf.Tuple{etf.Atom("deliver"), etf.Atom(hosting.Once), []byte("a"), []byte(rawTerm(t, "later")), expect.Timeout.Milliseconds(), options}
+	deliver := etf.Tuple{etf.Atom("deliver"), etf.Atom(hosting.Once), []byte("a"), []byte(rawTerm(t, request)), expect.Timeout.Milliseconds(), options}
 	reply := apptest.Spawn(t, r.Node(0)).Do(t, func(p *gen.ServerProcess) (etf.Term, error) {
 		return p.CallWithTimeout(host.Pid, deliver, int(expect.Timeout.Seconds()))
 	})
-	require.Equal(t, term.Format(etf.Tuple{etf.Atom("ok"), []byte(rawTerm(t, "{error,unknown_request}"))}), term.Format(reply))
+	return term.Format(reply)
+}
+
+// A caller of release 0.6 sends no option refusals, and reports each reply as definite.
+func TestRefusalOfOldCallerHasReceipt(t *testing.T) {
+	t.Parallel()
+	r := startRepeating(t, false)
+	options := etf.Map{etf.Atom("key"): []byte("key"), etf.Atom("until"): time.Now().Add(time.Hour).UnixMilli(), etf.Atom("retention"): 0}
+	want := etf.Tuple{etf.Atom("ok"), []byte(rawTerm(t, "{error,unknown_request}"))}
+	require.Equal(t, term.Format(want), r.deliverOnce("later", options))
 
 	_, err := r.onceAs("key", appendText("a"))
 	require.ErrorIs(t, err, entity.ErrUnknownRequest, "a duplicate has run after a definite refusal")

@@ -196,10 +196,11 @@ func TestTypedEntityUsesElixirTerms(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
 	n.script.Store(func(*note, *entity.Context) error { return errors.New("text") })
+	misfit := term.ErrMisfit.Error() + ": 1, for a entity_test.note; correct the caller, or deploy a handler replace that accepts the argument"
 	for request, want := range map[string]string{
 		`replace`: `{ok,#{text=><<>>,next=>nil,extra=>nil}}`,
 		`{replace,#{text=><<"a">>,next=>nil,extra=>[1,2]}}`: `{ok,#{text=><<"a">>,next=>nil,extra=>[1,2]}}`,
-		`{replace,1}`:   `{error,bad_request}`,
+		`{replace,1}`:   `{error,{bad_request,<<"` + misfit + `">>}}`,
 		`{replace,1,2}`: `{error,unknown_request}`,
 		`run`:           `{error,{failed,<<"text">>}}`,
 	} {
@@ -251,6 +252,7 @@ func TestRouterCallsForeignHost(t *testing.T) {
 	for reply, want := range map[string]error{
 		`ok`: nil, `{ok,1}`: nil, `{ok,a}`: term.ErrMisfit, `1`: term.ErrMisfit, `{error,sold_out}`: errSoldOut,
 		`{error,{low,1}}`: entity.ErrFailed, `{error,old_hosts}`: entity.ErrOldHosts, `{error,bad_request}`: entity.ErrBadRequest,
+		`{error,{bad_request,<<"cause">>}}`: entity.ErrBadRequest,
 	} {
 		_, err := call(apptest.Context(t), f.Node(1), reply, rawTerm(t, reply))
 		require.ErrorIs(t, err, want, reply)

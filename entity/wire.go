@@ -38,7 +38,8 @@ const (
 	ErrFailed Error = "failed"
 	// ErrUnknownRequest: the entity's host has no handler with that name, as during a deploy.
 	ErrUnknownRequest Error = "unknown_request"
-	// ErrBadRequest: the argument does not fit the handler's type. The host logs the cause.
+	// ErrBadRequest: the argument does not fit the handler's type. The error has the cause, such as
+	// the name of an unknown key.
 	ErrBadRequest Error = "bad_request"
 
 	// errOldHosts is the reason for ErrOldHosts.
@@ -48,11 +49,10 @@ const (
 // The first elements of replies.
 const okTag, errorTag = etf.Atom("ok"), etf.Atom("error")
 
-// requestError is one of those errors as a Method returns it. It describes that request alone, so a
-// handler that returns it has failed.
-type requestError struct{ error }
+// misfitError is the ErrBadRequest for an argument that does not fit. Its text is sent.
+type misfitError string
 
-func (e requestError) Unwrap() error { return e.error }
+func (e misfitError) Error() string { return string(e) }
 
 // castError makes the refusal of a cast match the error that a call would get.
 func castError(err error) error {
@@ -100,11 +100,11 @@ func errorReply(err error) term.Raw {
 }
 
 func reasonOf(err error) etf.Term {
-	reason, isError := errors.AsType[Error](err)
-	nested, isNested := errors.AsType[requestError](err)
-	switch {
-	case isNested && errors.Is(nested, reason):
-	case isError && reason != ErrFailed && termfmt.AtomFault(string(reason)) == "":
+	if cause, isMisfit := err.(misfitError); isMisfit {
+		return etf.Tuple{etf.Atom(ErrBadRequest), []byte(cause)}
+	}
+	switch reason, isOwn := ownError(err); {
+	case isOwn && reason != ErrFailed && termfmt.AtomFault(string(reason)) == "":
 		return etf.Atom(reason)
 	case errors.Is(err, ErrOldHosts):
 		return etf.Atom(errOldHosts)
@@ -142,8 +142,8 @@ func parseReason(encoded term.Raw) error {
 	tag, encodedDetail := splitTagged(encoded)
 	detail, _ := term.Decode(encodedDetail) // nil if there is none
 	text, isText := term.UTF8Text(detail)
-	if Error(tag) != ErrFailed || !isText {
-		text = term.Format(reason)
+	if e := Error(tag); isText && (e == ErrFailed || e == ErrBadRequest) {
+		return requestError{fmt.Errorf("%w: %s", e, text)}
 	}
-	return requestError{fmt.Errorf("%w: %s", ErrFailed, text)}
+	return requestError{fmt.Errorf("%w: %s", ErrFailed, term.Format(reason))}
 }

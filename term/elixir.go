@@ -8,9 +8,9 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
-// This file has the rules by which a termfmt.Elixir differs from other values.
+// This file has the rules by which a termfmt.Elixir and a termfmt.Nullable differ from other values.
 
-const elixirNil = etf.Atom("nil")
+const elixirNil, erlangUndefined = etf.Atom("nil"), etf.Atom("undefined")
 
 // null appends the term of nil.
 func (e *encoder) null() {
@@ -32,8 +32,24 @@ func (e *encoder) inMode(inside mode, v any, depth int) error {
 
 // meansZero reports whether t is the zero value of a type.
 func (c *converter) meansZero(t part, target reflect.Type) bool {
-	return c.elixir && c.tag(t) == termfmt.TagSmallUTF8 && c.value(t) == any(elixirNil) &&
-		target != atomType && target != rawType
+	if !c.nullable || c.tag(t) != termfmt.TagSmallUTF8 {
+		return false
+	}
+	switch c.value(t) {
+	case elixirNil:
+		return c.elixir && target != atomType && target != rawType || isStringType(target)
+	case erlangUndefined:
+		return isStringType(target)
+	}
+	return false
+}
+
+// isStringType reports whether a type is a string other than an atom, or a pointer to one.
+func isStringType(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.String && t != atomType
 }
 
 // keepTerm adjusts v, which has been assigned decoded terms, so that it encodes to them again.

@@ -44,14 +44,7 @@ import (
 //
 // If the term does not fit, DecodeInto returns ErrMisfit, and v may be partly filled.
 func DecodeInto(b []byte, v any) error {
-	wrapped, isElixir := v.(termfmt.Elixir)
-	if isElixir {
-		v = wrapped.Value
-	}
-	survey, _ := v.(*termfmt.Surveyed)
-	if survey != nil {
-		v, isElixir = survey.Value, true
-	}
+	v, rules := unwrapTarget(v)
 	to := reflect.ValueOf(v)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		return fmt.Errorf("%w: DecodeInto takes a pointer, got %T", ErrMisfit, v)
@@ -67,17 +60,37 @@ func DecodeInto(b []byte, v any) error {
 	}
 	c := converters.Get().(*converter)
 	defer c.release()
-	c.b, c.elixir, c.survey = b[1:], isElixir, survey
+	c.b, c.conventions = b[1:], rules
 	c.add(0, 1)
-	return c.into(to.Elem(), planOf(to.Type().Elem()), wholeTerm)
+	p := planOf(to.Type().Elem())
+	if c.argument {
+		if err := c.checkPresent(p); err != nil {
+			return err
+		}
+	}
+	return c.into(to.Elem(), p, wholeTerm)
+}
+
+// conventions selects the rules of the types of termfmt with the same names.
+type conventions struct{ nullable, elixir, argument bool }
+
+// unwrapTarget returns the pointer in an argument of DecodeInto, and the rules for it.
+func unwrapTarget(v any) (any, conventions) {
+	switch wrapped := v.(type) {
+	case termfmt.Nullable:
+		return wrapped.Value, conventions{nullable: true}
+	case termfmt.Elixir:
+		return wrapped.Value, conventions{nullable: true, elixir: true}
+	case termfmt.Argument:
+		return wrapped.Value, conventions{nullable: true, elixir: true, argument: true}
+	}
+	return v, conventions{}
 }
 
 // converter assigns the parts of a term to Go variables.
 type converter struct {
 	outline
-	elixir bool // Follow the rules of termfmt.Elixir.
-	// survey records the unknown keys, unless it is nil.
-	survey *termfmt.Surveyed
+	conventions
 }
 
 var converters = sync.Pool{New: func() any { return new(converter) }}
@@ -87,7 +100,7 @@ const maxPooledParts = 16 << 10
 
 func (c *converter) release() {
 	if len(c.parts) <= maxPooledParts {
-		c.b, c.parts, c.survey = nil, c.parts[:0], nil
+		c.b, c.parts = nil, c.parts[:0]
 		converters.Put(c)
 	}
 }

@@ -138,10 +138,15 @@ func (c *converter) intoStruct(v reflect.Value, p *plan, t part) error {
 	key := t + 1
 	for i := range n {
 		value := c.next(key)
-		if slot, ok := c.slotOf(p, key, i); ok {
+		switch slot, isKnown := c.slotOf(p, key, i); {
+		case isKnown && c.argument && values[slot] != absent:
+			return c.repeatedKey(p, key)
+		case isKnown:
 			values[slot] = value
-		} else if c.survey != nil {
-			c.noteUnknownKey(p, key)
+		case c.argument:
+			if err := c.checkUnknownKey(p, key); err != nil {
+				return err
+			}
 		}
 		key = c.next(value)
 	}

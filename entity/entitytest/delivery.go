@@ -52,8 +52,8 @@ func (w *World) queueCast(r handlerenv.Request) error {
 	if err := w.read(address{r.Kind, r.ID}).checkVersion(r.Code); err != nil {
 		return err
 	}
-	if err := r.Code.CheckCast(r.Payload); err != nil {
-		return fmt.Errorf("%w: %v", hosting.ErrBadRequest, err)
+	if err := hosting.CheckCast(&r.Code, r.Payload); err != nil {
+		return err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -95,8 +95,6 @@ func (h *host) Now() time.Time        { return later(h.world.Now(), h.firing) }
 func (h *host) QuorumTime() time.Time { return h.world.Now() }
 func (h *host) Logger() *slog.Logger  { return h.world.log.With("kind", h.kind, "id", h.id) }
 
-func (h *host) UnknownKeys() *handlerenv.UnknownKeyLog { return &h.world.unknownKeys }
-
 // Flush has nothing to wait for, because a World saves after each handler.
 func (h *host) Flush(context.Context) error { return nil }
 

@@ -50,8 +50,6 @@ type World struct {
 	transport
 	t   testing.TB
 	log *slog.Logger
-	// unknownKeys limits the lines about the unknown keys of requests.
-	unknownKeys handlerenv.UnknownKeyLog
 	// valueLimit is the argument of SetValueLimit.
 	valueLimit atomic.Int64
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
@@ -20,17 +19,10 @@ import (
 
 const keyReused = "{error,key_reused}"
 
-// comparingKeyOf is keyOf with the option Compare.
-func comparingKeyOf(id string) entity.Key {
-	key := keyOf(id)
-	key.Compare = true
-	return key
-}
-
 // Each node sends the request and another one: during the handler, and after a move.
 func reusedKeyIsRefused(s *scene) {
 	s.begin(ledgers, s.a, s.b)
-	id, key, first, other := s.id(s.a), comparingKeyOf("k"), action{Note: "first"}, action{Note: "other"}
+	id, key, first, other := s.id(s.a), keyOf("k"), action{Note: "first"}, action{Note: "other"}
 	nodes := []driver{s.caller, s.a, s.b}
 	s.a.set(held, label(id, "first"), true)
 	original := s.once(id, key, first)
@@ -48,18 +40,14 @@ func reusedKeyIsRefused(s *scene) {
 
 	s.drain(s.a)
 	for _, through := range []driver{s.caller, s.b} {
-		plain := func(a action, compare string) pending {
-			request := fmt.Sprintf(`{once,<<%q>>,%s,#{key => <<"k">>, retention => 1, timeout => 50000, compare => %s}}`, id, s.text(a), compare)
+		plain := func(a action) pending {
+			request := fmt.Sprintf(`{once,<<%q>>,%s,#{key => <<"k">>, retention => 1, timeout => 50000}}`, id, s.text(a))
 			return s.send(through, s.request(opPlainCall, through.name(), request))
 		}
-		plain(first, "true").returns(noted(1))
-		plain(other, "true").returns(keyReused)
-		plain(other, "false").returns(noted(1))
-		plain(other, "yes").returns("{error,bad_request}")
+		plain(first).returns(noted(1))
+		plain(other).returns(keyReused)
 	}
-	s.once(id, keyOf("plain"), action{Note: "second"}).returns(noted(2))
-	s.once(id, comparingKeyOf("plain"), other).returns(noted(2))
-	s.requireNotes(id, "first second")
+	s.requireNotes(id, "first")
 }
 
 // fingerprintedRequests has each kind of term, and those whose encodings differ between releases of

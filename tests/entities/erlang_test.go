@@ -180,9 +180,6 @@ func erlangOperation(r request) string {
 	switch {
 	case r.op != opOnce:
 		return string(r.op)
-	case r.key.Compare:
-		r.key.Compare = false
-		return "{compare, " + erlangOperation(r) + "}"
 	case r.key.ID == "":
 		return "{once, true}"
 	case r.key.Retention > 0:

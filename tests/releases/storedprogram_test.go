@@ -122,7 +122,7 @@ func requireMessagesAndReceipt(t *testing.T, n node.Node, hasFingerprint bool) {
 	require.Equal(t, []string{"first", "second"}, notes("receiver"))
 	require.Empty(t, notes("sender"), "the timer has fired early")
 
-	key := entity.Key{ID: "k", Until: distant, Compare: hasFingerprint}
+	key := entity.Key{ID: "k", Until: distant}
 	reply, err := note.OnceAs(apptest.Context(t), n, "called", "once", key)
 	require.NoError(t, err)
 	require.Equal(t, 1, reply)

@@ -37,8 +37,6 @@ type Host interface {
 	QuorumTime() time.Time
 	Token() uint64
 	Logger() *slog.Logger
-	// UnknownKeys returns the log that all instances of the node share.
-	UnknownKeys() *UnknownKeyLog
 }
 
 // Local is entity.Local.

@@ -69,8 +69,8 @@ func (in *Instance) take(waiting *queue) {
 		case a.Op == Mail:
 			in.entity.mandate.onNotified(&a.Request)
 			h.answer(a, acknowledged)
-		case a.fault != "":
-			h.answer(a, outcome{verdict: a.fault})
+		case a.fault != nil:
+			h.answer(a, *a.fault)
 		case isCast:
 			h.answer(a, in.acknowledgement())
 			a.eachCast(in.queueCast)

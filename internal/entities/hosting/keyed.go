@@ -32,8 +32,8 @@ const (
 // The options that have the key of a call.
 const (
 	keyOption, untilOption, retentionOption = etf.Atom("key"), etf.Atom("until"), etf.Atom("retention")
-	// compareOption is for the request once. The caller's host replaces it with fingerprintOption.
-	compareOption, fingerprintOption = etf.Atom("compare"), etf.Atom("fingerprint")
+	// fingerprintOption is sent only between hosts.
+	fingerprintOption = etf.Atom("fingerprint")
 )
 
 // NewCallKey returns a unique key that lasts for the timeout of its call.
@@ -138,13 +138,10 @@ func (r *Request) parsePlainKey(options any) (deadline time.Time, ok bool) {
 	generated := NewCallKey()
 	r.Key, deadline = generated, time.Now().Add(KeyedTimeout)
 	pairs, ok := pairsOf(options)
-	compares := false
 	for _, option := range pairs {
 		switch name := atom(option.Key); name {
 		case "timeout":
 			deadline, ok = parseDeadline(option.Value)
-		case compareOption:
-			compares, ok = option.Value.(bool)
 		default:
 			ok = r.setKeyOption(name, option.Value)
 		}
@@ -152,9 +149,30 @@ func (r *Request) parsePlainKey(options any) (deadline time.Time, ok bool) {
 			return deadline, false
 		}
 	}
-	if compares {
+	isGenerated := r.Key.ID == generated.ID
+	if !isGenerated {
 		r.Key.Fingerprint = entitykey.Fingerprint(r.Payload)
 	}
-	hasEnd := r.Key.ID == generated.ID || r.Key.Until != 0 || r.Key.Retention != 0
+	hasEnd := isGenerated || r.Key.Until != 0 || r.Key.Retention != 0
 	return deadline, ok && hasEnd && r.Key.Validate() == nil
+}
+
+// completeFingerprint adds the fingerprint that a caller of release 0.7 or earlier omits. Only a
+// retention shows that the key is the caller's own, because a generated key has an Until too.
+func (r *Request) completeFingerprint() {
+	if r.Op == Once && r.Key.Fingerprint == "" && r.Key.Retention > 0 {
+		r.Key.Fingerprint = entitykey.Fingerprint(r.Payload)
+	}
+}
+
+// malformed returns the reply to a gen_server request that parsePlain does not accept.
+func malformed(message any) outcome {
+	o := outcome{verdict: badRequest}
+	if parts := elements(message, 4); len(parts) == 4 && Op(atom(parts[0])) == Once {
+		options, _ := pairsOf(parts[3])
+		if slices.ContainsFunc(options, func(option term.Pair) bool { return atom(option.Key) == "compare" }) {
+			o.text = "the option compare does not exist, because keyed calls are always compared; remove it"
+		}
+	}
+	return o
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 
 	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/messages"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
@@ -72,7 +73,8 @@ var errorOf = map[verdict]error{
 // outcome is the reply of a host.
 type outcome struct {
 	verdict verdict
-	// value belongs to succeeded, owner to moved, text to startFailed, and obstacle to obstructed.
+	// value belongs to succeeded, owner to moved, text to startFailed and badRequest, and obstacle to
+	// obstructed.
 	value    term.Raw
 	owner    etf.Pid
 	text     string
@@ -93,6 +95,9 @@ func success(value any) outcome {
 func (o outcome) isUndelivered() bool { return o.verdict == moved || o.verdict == unavailable }
 
 func (o outcome) err() error {
+	if o.verdict == badRequest && o.text != "" {
+		return misfitError(o.text)
+	}
 	if cause, isDamaged := strings.CutPrefix(o.text, status.ErrDamaged.Error()+": "); isDamaged {
 		return fmt.Errorf("%w: %w: %s", ErrStartFailed, status.ErrDamaged, cause)
 	}
@@ -110,10 +115,16 @@ func (o outcome) hostReply(withCause bool) etf.Term {
 	if withCause && o.cause != nil {
 		return etf.Tuple{etf.Atom("error"), etf.Atom(o.verdict), o.cause.term()}
 	}
+	if o.verdict == badRequest && o.text != "" { // older hosts take another reason as indeterminate
+		if withCause {
+			return etf.Tuple{etf.Atom("error"), etf.Atom(badRequest), etf.Tuple{misfitTag, []byte(o.text)}}
+		}
+		o.text = ""
+	}
 	return o.term()
 }
 
-// term is hostReply without the cause.
+// term returns the outcome as a reply to a gen_server request. It omits the cause.
 func (o outcome) term() etf.Term {
 	switch o.verdict {
 	case succeeded:
@@ -125,8 +136,9 @@ func (o outcome) term() etf.Term {
 		return outcome{verdict: tooLarge}.term()
 	case moved:
 		return etf.Tuple{etf.Atom(moved), o.owner}
-	case startFailed:
-		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom(startFailed), []byte(o.text)}}
+	}
+	if o.verdict == startFailed || o.verdict == badRequest && o.text != "" {
+		return etf.Tuple{etf.Atom("error"), etf.Tuple{etf.Atom(o.verdict), []byte(o.text)}}
 	}
 	return etf.Tuple{etf.Atom("error"), etf.Atom(o.verdict)}
 }
@@ -138,6 +150,9 @@ func parseOutcome(reply any) outcome {
 	if len(parts) == 3 && atom(parts[0]) == "error" {
 		o := parseReason(parts[1])
 		o.cause = parseCause(parts[2])
+		if o.verdict == badRequest {
+			o.text = parseMisfit(parts[2])
+		}
 		return o
 	}
 	if len(parts) != 2 {
@@ -172,7 +187,7 @@ func parseReason(reason any) outcome {
 // DecodeReply decodes the reply of an entity. Every error but term.ErrMisfit is indeterminate,
 // because any other error would mean that the request was not delivered.
 func DecodeReply(reply term.Raw, v any) error {
-	err := term.DecodeInto(reply, v)
+	err := term.DecodeInto(reply, termfmt.Nullable{Value: v})
 	if err == nil || errors.Is(err, term.ErrMisfit) {
 		return err
 	}

@@ -56,3 +56,11 @@ func TestCauseReachesOnlyHostsThatAcceptIt(t *testing.T) {
 	unknown := etf.Tuple{etf.Atom("error"), etf.Atom(busy), etf.Atom("later_cause")}
 	require.Equal(t, outcome{verdict: busy}, parseOutcome(unknown))
 }
+
+func TestTextOfBadRequestReachesOnlyHostsThatAcceptCauses(t *testing.T) {
+	o := outcome{verdict: badRequest, text: "unknown key a"}
+	require.Equal(t, "{error,bad_request}", term.Format(o.hostReply(false)))
+	require.Equal(t, o, parseOutcome(encoded(o.hostReply(true))))
+	require.Equal(t, `{error,{bad_request,<<"unknown key a">>}}`, term.Format(o.term()))
+	require.ErrorIs(t, o.err(), ErrBadRequest)
+}

@@ -1,7 +1,6 @@
 package hosting
 
 import (
-	"errors"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
@@ -97,6 +96,7 @@ func (h *Host) onReply(message etf.Term) {
 
 // accept passes an attempt to its entity, which starts if it belongs on this host.
 func (h *Host) accept(a *attempt) {
+	a.completeFingerprint()
 	a.arrivedAt, a.arrival, a.fault = time.Now(), fenced.Now(), h.faultOf(&a.Request)
 	h.mu.Lock()
 	defer h.unlock()
@@ -111,19 +111,18 @@ func (h *Host) accept(a *attempt) {
 	}
 }
 
-// faultOf returns why the actor could not handle one of the new casts in a request, or "".
-func (h *Host) faultOf(r *Request) verdict {
+// faultOf returns the reply to a request with a new cast that the actor could not handle, or nil.
+func (h *Host) faultOf(r *Request) *outcome {
 	if h.code == nil || r.Op == adopt {
-		return ""
+		return nil
 	}
 	for _, cast := range r.casts() {
-		switch err := h.code.CheckCast(cast); {
-		case errors.Is(err, ErrUnknownRequest):
-			return unknownRequest
-		case err != nil:
-			h.log().Warn("request does not fit the type of its handler", "id", r.ID, "err", err)
-			return badRequest
+		if o := refusalOf(h.code, cast); o.verdict != "" {
+			if o.verdict == badRequest { // the sender of a gen_server cast gets no reply
+				h.log().Warn("request does not fit the type of its handler", "id", r.ID, "err", o.text)
+			}
+			return new(o)
 		}
 	}
-	return ""
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
-	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/term"
 )
 
@@ -113,11 +112,6 @@ func (t *typedInstance) logFailedCall(a *attempt, err error) {
 	if !t.isFenced() && t.host.mayLog(message+a.method, failedCallLogInterval) {
 		t.Logger().Warn(message, "request", a.method, "err", err)
 	}
-}
-
-// UnknownKeys returns the log of the node, which outlasts a restart of the host.
-func (t *typedInstance) UnknownKeys() *handlerenv.UnknownKeyLog {
-	return bucket.Shared[handlerenv.UnknownKeyLog](t.host.store)
 }
 
 // QuorumTime is the time of the messages that a handler posts. Polls would not find one that the

@@ -19,7 +19,7 @@ var nilArgument = termfmt.AppendAtom(nil, "nil")
 // Fingerprint returns the hash by which the requests of keyed calls are compared, or "" if the
 // request is no term. It is stored, and paxos_kv_entity_fingerprint computes the same, so it must
 // never change. It is an MD5, which Erlang has without the application crypto: a caller that forges
-// a collision only gets what it would get without the comparison.
+// a collision only gets the saved reply for its own key.
 func Fingerprint(request any) string {
 	encoded, err := term.Encode(request)
 	if err == nil {

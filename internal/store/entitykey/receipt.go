@@ -32,7 +32,7 @@ type CallKey struct {
 	Until int64
 	// Retention is how long the receipt lasts after that, in milliseconds.
 	Retention int64
-	// Fingerprint is that of the request, or "" if the caller does not want it compared.
+	// Fingerprint is that of the request, or "" if the key is generated.
 	Fingerprint string
 }
 
