@@ -42,6 +42,11 @@ func (t *typedInstance) init() (err error) {
 			err = t.logPanic(startFailedMessage, r)
 		}
 	}()
+	if t.host.code.Repeatable {
+		if err := t.record.DropVoidTimers(); err != nil {
+			return err
+		}
+	}
 	state, _ := t.record.Load() // Start gets the same error
 	t.stateBytes = len(state)
 	t.handlers, err = t.host.code.Start(handlerenv.Env{Host: t, ID: t.entity.id})
