@@ -59,6 +59,18 @@ func As[T any](e Entry, err error) (T, error) {
 // has built itself.
 func (e Entry) tenure() paxos.Rev { return cmp.Or(e.Since, e.Rev).internal() }
 
+// deadline returns paxos.Deadline of the entry's ties, or 0 for an Entry that a program has built
+// without them.
+func (e Entry) deadline() int64 {
+	switch {
+	case !e.Ties.Until.IsZero():
+		return e.Ties.Until.UnixMilli()
+	case e.Since == Rev{}:
+		return 0
+	}
+	return paxos.Forever
+}
+
 // isPermanent reports whether the entry has no ties, and is not mutable.
 func (e Entry) isPermanent() bool {
 	t := e.Ties

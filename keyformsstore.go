@@ -153,7 +153,7 @@ func (v *view) lockListForm(ctx context.Context, b *bucket.Bucket, key any, clai
 // rely is bucket.Rely for the form that has the tenure of e. A holder's node has usually learned
 // that entry, so no read delays the notice of a loss.
 func (v *view) rely(ctx context.Context, b *bucket.Bucket, e Entry, onLoss func(error)) {
-	holder, tenure := driver.Holder{Rev: e.Rev.internal()}, e.tenure()
+	holder, tenure := driver.Holder{Rev: e.Rev.internal(), Deadline: e.deadline()}, e.tenure()
 	forms := v.formsOf(e.Key)
 	if forms == nil {
 		bucket.Rely(ctx, b, v.toTerm(e.Key), holder, onLoss)

@@ -179,7 +179,7 @@ func (v *view) fillFrom(e *Entry, c *watch.Event) {
 // acquire the key. This is not guaranteed if connections are reset, the node is paused, or members
 // restart at the same time. Therefore pass the fencing token, e.Since.Token, to the protected
 // resource, which must reject lower tokens. docs/reference/timeouts.md#failure-timing gives the
-// time bounds, and the limits for a deadline on a spare.
+// time bounds.
 //
 // Other callers can use While to wait until the key may be free.
 func (s *Store) While(ctx context.Context, e Entry) (context.Context, context.CancelFunc) {

@@ -18,6 +18,7 @@ type Holder struct {
 	Rev         paxos.Rev
 	Node        string
 	Ties        []paxos.Tie
+	Deadline    int64
 	// Confirmed, if set, is called once when the holder may start to rely on the entry, unless it
 	// is notified of the loss first. It must not block or call the driver.
 	Confirmed func()
@@ -57,7 +58,8 @@ func (d *Driver) RelyDuring(scope, ctx context.Context, o *Holder, notify func(w
 // driver's Context. Begin does not wait.
 func (r *Reliance) Begin(d *Driver, scope, ctx context.Context, o *Holder) {
 	r.driver, r.notifyConfirmed = d, o.Confirmed
-	r.holder = confirm.MakeHolder(r, confirm.Target{Prefix: o.Prefix, Key: o.Key, Rev: o.Rev, Node: o.Node, Ties: o.Ties})
+	r.holder = confirm.MakeHolder(r, confirm.Target{Prefix: o.Prefix, Key: o.Key, Rev: o.Rev, Node: o.Node, Ties: o.Ties,
+		Deadline: o.Deadline})
 	d.submit(input{run: r.register}, false)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -154,12 +154,8 @@ func (g *group) member(m paxos.NodeID) *confirmation {
 
 // checkGroup notifies the followers of a group if too few members confirm, or if their deadlines
 // have passed.
-//
-// A deadline is compared with the estimated clocks of the members, which continue on monotonic
-// time. So a holder is notified in time even if its node has a slow clock or is partitioned. If the
-// clocks of a quorum jump past the deadline, it is notified only when the key is erased.
 func (t *Tracker) checkGroup(now int64, g *group, out *paxos.Output) {
-	cfg, size := t.node.Member.Config(), t.effectiveSize(now)
+	size := t.effectiveSize(now)
 	var room [2][7]paxos.NodeID // every new remote holder causes a check, which then allocates nothing
 	up := t.node.Member.AppendUp(room[0][:0])
 	t.nextCheck = min(t.nextCheck, g.lastRequest+t.localValidity/5)
@@ -187,22 +183,7 @@ func (t *Tracker) checkGroup(now int64, g *group, out *paxos.Output) {
 	default:
 		t.notifyGroupLoss(now, g, out)
 	}
-	for g.timed.Len() > 0 {
-		o := g.timed.First()
-		passed, left := 0, int64(math.MaxInt32)
-		for _, s := range cfg.Seats {
-			if l := o.deadline - t.node.ClockOf(s.Node.Name); l > 0 {
-				left = min(left, l)
-			} else {
-				passed++
-			}
-		}
-		if passed < cfg.Quorum() {
-			t.nextCheck = min(t.nextCheck, now+left)
-			return // the remaining deadlines are later
-		}
-		t.notifyLoss(now, o, true, out)
-	}
+	t.checkDeadlines(now, g, out)
 }
 
 // notifyGroupLoss notifies all followers of a group that their entries may be erased.

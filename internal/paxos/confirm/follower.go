@@ -18,6 +18,9 @@ type Target struct {
 	// without a read, and the confirmations of its node continue for a while after it, so that the
 	// next one needs no round trip.
 	Ties []paxos.Tie
+	// Deadline is paxos.Deadline of the newest entry of the tenure that the holder has seen, or 0
+	// if that is unknown. It applies to a local holder until this node has the entry's ties.
+	Deadline int64
 }
 
 // A Holder is a client that relies on one entry, or on every entry tied to this node. It receives
@@ -71,6 +74,8 @@ type follower struct {
 	group *group
 	// deadline is the entry's earliest deadline in milliseconds since 1970 UTC, or 0.
 	deadline int64
+	// dueAt is the deadline, or the time before it at which the key is read: see nextDue.
+	dueAt int64
 }
 
 // WatchDelay is how long a follower goes without a watch, in milliseconds. It is much shorter than

@@ -43,8 +43,8 @@ type group struct {
 	keepUntil int64
 }
 
-// Before orders followers by their deadlines.
-func (o *follower) Before(p *follower) bool { return o.deadline < p.deadline }
+// Before orders followers by the times at which their deadlines need attention.
+func (o *follower) Before(p *follower) bool { return o.dueAt < p.dueAt }
 
 // Place returns the follower's position among those with a deadline: see containers.IndexedHeap.
 func (o *follower) Place() *int { return &o.positions[2] }
@@ -117,13 +117,20 @@ func (t *Tracker) join(o *follower, n needs, until int64, out *paxos.Output) {
 	if n.remote {
 		g.waiting, g.oldest, t.nextCheck = append(g.waiting, o), min(g.oldest, o.Rev.Counter), 0
 	}
+	t.list(o)
+}
+
+// list adds a follower to the list of its group that suits its deadline.
+func (t *Tracker) list(o *follower) {
+	g := o.group
 	if o.deadline == 0 {
 		g.untimed.add(o)
-	} else {
-		g.timed.Add(o)
-		if g.timed.First() == o {
-			t.nextCheck = 0
-		}
+		return
+	}
+	o.dueAt = t.nextDue(o)
+	g.timed.Add(o)
+	if g.timed.First() == o {
+		t.nextCheck = 0
 	}
 }
 
@@ -139,7 +146,7 @@ func (t *Tracker) joinUnknown(o *follower, out *paxos.Output) {
 	if t.isRemote(o) {
 		t.join(o, needs{elsewhere: true}, 0, out)
 	} else {
-		t.join(o, t.needsOf(o, t.localTies()), 0, out)
+		t.join(o, t.needsOf(o, t.localTies()), t.initialDeadline(o, out), out)
 	}
 }
 
@@ -154,27 +161,7 @@ func (t *Tracker) renew(o *follower, e *paxos.Entry) {
 	}
 	g.timed.Remove(o)
 	o.deadline = earliestDeadline(e.Ties)
-	if o.deadline == 0 {
-		g.untimed.add(o)
-	} else {
-		g.timed.Add(o)
-	}
-}
-
-// adoptOwnDeadline gives a local holder whose feed has not caught up the deadline of an entry that
-// this node has just written. The members confirm the holder meanwhile, so it could otherwise
-// outlast that deadline. A read does not count, because this node would miss the renewals of other
-// nodes. The holder stays in its group, which awaits the confirmations in flight.
-func (t *Tracker) adoptOwnDeadline(o *follower, l paxos.Learned) {
-	if o.tiesKnown || o.group == nil || o.deadline != 0 || o.isLookout || t.isRemote(o) {
-		return
-	}
-	isOwnWrite := !l.Found && l.Entry.Rev.Proposer == t.node.ProposerID()
-	if until := earliestDeadline(l.Entry.Ties); until != 0 && isOwnWrite {
-		o.group.untimed.remove(o)
-		o.deadline, t.nextCheck = until, 0
-		o.group.timed.Add(o)
-	}
+	t.list(o)
 }
 
 // leave removes a follower from its group.

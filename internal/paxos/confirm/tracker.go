@@ -114,7 +114,7 @@ func (t *Tracker) add(now int64, o *follower, out *paxos.Output) {
 		t.joinRemote(now, o, held.Ties, out)
 	}
 	if held == nil && t.node.Member.Serves() && !(o.mayLag && t.lagsBehind(o)) { // the entry may be erased already
-		out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: readFlag | o.serial})
+		o.read(out)
 	}
 	o.watchAt = now + WatchDelay
 	t.unwatched = append(t.unwatched, o)
@@ -228,7 +228,7 @@ func (t *Tracker) OnLearned(now int64, l paxos.Learned, out *paxos.Output) {
 		if l.Entry.Supersedes(o.Rev) {
 			t.notifyLoss(now, o, true, out)
 		} else if l.Entry.Covers(o.Rev) {
-			t.adoptOwnDeadline(o, l)
+			t.adoptDeadline(o, l.Entry)
 			t.renew(o, l.Entry)
 		}
 	})
@@ -247,11 +247,16 @@ func (t *Tracker) OnMissed(now int64, m paxos.Chosen, out *paxos.Output) {
 // readFlag marks the serials of the gets that run for a follower instead of a feed.
 const readFlag = 1 << 63
 
+// read requests a get of the follower's key.
+func (o *follower) read(out *paxos.Output) {
+	out.Reads = append(out.Reads, paxos.Read{Key: o.Key, Serial: readFlag | o.serial})
+}
+
 // OwnsRead reports whether a Tracker has requested a read.
 func OwnsRead(r paxos.Read) bool { return r.Serial >= readFlag }
 
-// OnReadResult handles the result of the get that was started for a new follower. ok is false if
-// the get failed.
+// OnReadResult handles the result of the get that was started for a follower. ok is false if the
+// get failed.
 func (t *Tracker) OnReadResult(now int64, r paxos.Read, result paxos.Result, ok bool, out *paxos.Output) {
 	t.byKey.Items[r.Key].each(func(o *follower) {
 		switch {

@@ -19,6 +19,13 @@ type laggingLease struct {
 }
 
 func newLaggingLease(t *testing.T) *laggingLease {
+	l, spare := putLaggingLease(t)
+	l.told = spare.own(confirm.Target{Key: k, Rev: l.rev, Deadline: l.deadline})
+	return l
+}
+
+// putLaggingLease returns a lease that has no holder yet.
+func putLaggingLease(t *testing.T) (_ *laggingLease, spare *testNode) {
 	c := newCluster(t)
 	members, spare := c.seated()
 	c.stalled = func(e paxos.Envelope) bool {
@@ -27,8 +34,7 @@ func newLaggingLease(t *testing.T) *laggingLease {
 	}
 	l := &laggingLease{c: c, member: members[0], deadline: c.Now + validity}
 	l.rev = spare.put(k, paxos.Tie{Kind: paxos.TieTime, Deadline: l.deadline})
-	l.told = spare.own(confirm.Target{Key: k, Rev: l.rev})
-	return l
+	return l, spare
 }
 
 // renewOn extends the lease through a node, shortly before its deadline.
@@ -55,17 +61,40 @@ func TestRenewingHolderIsNotifiedAtDeadlineWhileFeedLags(t *testing.T) {
 	l.requireNoticeAtDeadline()
 }
 
-// The spare would miss the next renewal, so no deadline that it has read may count, not even that
-// of its own put.
+func TestHolderIsNotifiedAtFirstDeadlineWhileFeedLags(t *testing.T) {
+	newLaggingLease(t).requireNoticeAtDeadline()
+}
+
+func TestHolderWithoutItsDeadlineReadsItWhileFeedLags(t *testing.T) {
+	l, spare := putLaggingLease(t)
+	l.told = spare.own(confirm.Target{Key: k, Rev: l.rev})
+	l.requireNoticeAtDeadline()
+}
+
+func TestHolderOfOutdatedEntryIsNotifiedAtRenewedDeadline(t *testing.T) {
+	l, spare := putLaggingLease(t)
+	outdated := confirm.Target{Key: k, Rev: l.rev, Deadline: l.deadline}
+	l.renewOn(l.member)
+	l.c.pass(validity / 2)
+	l.told = spare.own(outdated)
+	l.requireNoticeAtDeadline()
+}
+
 func TestHolderSurvivesRenewalsOfOtherNodeWhileFeedLags(t *testing.T) {
 	l := newLaggingLease(t)
-	l.c.pass(2 * confirm.WatchDelay)
-	for range 2 {
-		l.n.start(paxos.Request{Kind: paxos.Get, Key: k})
-		l.renewOn(l.member)
+	l.renewOn(l.member)
+	l.renewOn(l.member)
+	l.requireNoticeAtDeadline()
+}
+
+func TestHolderOnSpareIsNotifiedAtDeadlineWithoutReads(t *testing.T) {
+	l, spare := putLaggingLease(t)
+	l.c.stalled = func(e paxos.Envelope) bool {
+		_, isConfirmation := e.Body.(paxos.Confirmed)
+		_, isHeartbeat := e.Body.(paxos.HeartbeatReply)
+		return e.To.Name == spare.name && !isConfirmation && !isHeartbeat
 	}
-	l.c.pass(validity / 2) // beyond the deadline that the get has returned
-	l.c.stalled = nil
+	l.told = spare.own(confirm.Target{Key: k, Rev: l.rev, Deadline: l.deadline})
 	l.requireNoticeAtDeadline()
 }
 

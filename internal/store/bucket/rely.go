@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/paxoskv/paxoskv/internal/node/driver"
+	"github.com/paxoskv/paxoskv/internal/paxos"
 )
 
 // Rely calls onLoss once, when the holder can no longer rely on its entry, and uses no goroutine
@@ -21,6 +22,9 @@ func Rely(ctx context.Context, b *Bucket, key any, holder driver.Holder, onLoss 
 		return
 	}
 	holder.Prefix = b.Prefix()
+	if known, _ := b.cache.Get(holder.Key); known.Covers(holder.Rev) { // it may be a renewal
+		holder.Deadline = max(holder.Deadline, paxos.Deadline(known.Ties))
+	}
 	b.Store().Driver.RelyDuring(b.Context(), ctx, &holder, onLoss)
 }
 

@@ -160,7 +160,8 @@ func (c *claim) acquire(ctx context.Context) (*Hold, error) {
 		return nil, err
 	}
 	h := &Hold{Rev: e.Since(), bucket: c.bucket, key: c.key}
-	holder := &driver.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: c.reliant(), Ties: e.Ties}
+	holder := &driver.Holder{Prefix: c.bucket.Prefix(), Key: c.key, Rev: h.Rev, Node: c.reliant(), Ties: e.Ties,
+		Deadline: paxos.Deadline(e.Ties)}
 	h.reliance.Begin(c.bucket.Store().Driver, c.bucket.Context(), c.Lifetime, holder)
 	return h, nil
 }
