@@ -235,7 +235,7 @@
     too_large |
     %% The entity's host does not support the request: release 0.4 has no delete.
     bad_request |
-    %% A Go host has refused the request, for the reason in the text.
+    %% The cast does not fit its Go handler, for the reason in the text.
     {bad_request, binary()} |
     %% The entity's host has no handler for the cast.
     unknown_request |

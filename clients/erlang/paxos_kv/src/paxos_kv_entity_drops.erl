@@ -16,8 +16,8 @@
 
 -spec add(paxos_kv_entity:reason() | malformed | stopped, Id :: term(), pos_integer(), drops()) ->
     drops().
-add({start_failed, _}, Id, Count, Drops) ->
-    count(start_failed, Id, Count, Drops);
+add({Reason, _Text}, Id, Count, Drops) ->
+    count(Reason, Id, Count, Drops);
 add(Reason, Id, Count, Drops) ->
     count(Reason, Id, Count, Drops).
 

@@ -3,6 +3,7 @@
 
 -export([is_valid/1,
          new/2,
+         complete/2,
          admit/1,
          keeps/2,
          encode_reply/1,
@@ -33,6 +34,7 @@
     key :: paxos_kv:key(),
     until :: integer(),
     expires_at :: integer(),
+    has_retention :: boolean(),
     fingerprint :: paxos_kv_entity_fingerprint:fingerprint() | none,
     refusals :: boolean(),
     table :: table()
@@ -70,9 +72,23 @@ is_valid(_) ->
 new({#{name := Kind, receipts := Table}, Id}, Options) ->
     #{key := Key, until := Until, retention := Ms} = Options,
     #receipt{key = {paxos_kv_entity_receipt, Kind, Id, Key}, until = Until,
-             expires_at = Until + Ms + ?CLOCK_MARGIN, table = Table,
+             expires_at = Until + Ms + ?CLOCK_MARGIN, has_retention = Ms > 0, table = Table,
              fingerprint = maps:get(fingerprint, Options, none),
              refusals = maps:get(refusals, Options, false) =:= true}.
+
+%% @doc Adds the fingerprint that a caller of release 0.7 or earlier omits. Only a retention shows
+%% that the key is the caller's own, because a generated key has an until too.
+-spec complete(Request :: binary(), receipt()) -> receipt().
+complete(Request, #receipt{fingerprint = none, has_retention = true} = Receipt) ->
+    try binary_to_term(Request) of
+        Term ->
+            Receipt#receipt{fingerprint = paxos_kv_entity_fingerprint:of_request(Term)}
+    catch
+        error:badarg ->
+            Receipt % the instance refuses the request
+    end;
+complete(_, Receipt) ->
+    Receipt.
 
 %% @doc Returns the saved reply, or the milliseconds within which a new call may begin. The instance
 %% calls it after its claim, which has fenced all earlier commits.

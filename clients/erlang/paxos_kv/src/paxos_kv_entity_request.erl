@@ -76,7 +76,8 @@ new(From, Op, Payload, Timeout) ->
 
 %% @doc Returns the request for a keyed call or a message, which the instance decodes itself.
 -spec for_task(gen_server:from(), paxos_kv_entity_handling:task(), non_neg_integer()) -> request().
-for_task(From, {once, _, Payload} = Task, Timeout) ->
+for_task(From, {once, Receipt, Payload}, Timeout) ->
+    Task = {once, paxos_kv_entity_receipt:complete(Payload, Receipt), Payload},
     (new(From, once, Payload, Timeout))#request{body = {task, Task}};
 for_task(From, {message, _, _} = Task, Timeout) ->
     (new(From, message, <<>>, Timeout))#request{body = {task, Task}}.

@@ -231,6 +231,10 @@ on_reply({refused, Encoded}, #request{op = once}) ->
 on_reply({error, Reason, {long_callback, Method, Age} = Cause}, R)
   when is_binary(Method), is_integer(Age), Age >= 0 ->
     on_reply({error, Reason}, R#request{cause = Cause});
+%% A Go host explains why a cast does not fit its handler. A handover has no use for that.
+on_reply({error, bad_request, {misfit, Text}}, #request{version = undefined})
+  when is_binary(Text) ->
+    {error, {bad_request, Text}};
 on_reply({error, Reason, _UnknownCause}, R) ->
     on_reply({error, Reason}, R);
 on_reply({error, unavailable}, R) ->
@@ -240,7 +244,7 @@ on_reply({error, busy}, R) ->
 on_reply({error, Reason}, _)
   when Reason =:= ignore; Reason =:= too_large; Reason =:= bad_request; Reason =:= unknown_request;
        Reason =:= full; Reason =:= expired; Reason =:= key_reused;
-       element(1, Reason) =:= start_failed; element(1, Reason) =:= bad_request ->
+       element(1, Reason) =:= start_failed ->
     {error, Reason};
 on_reply(_, R) ->
     fail(indeterminate, R).

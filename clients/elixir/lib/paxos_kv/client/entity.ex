@@ -120,7 +120,7 @@ defmodule PaxosKV.Client.Entity do
     * `{:start_failed, text}`, `:ignore` - the last start failed, or `init/1` returned `:ignore`
     * `:too_large` - the id or the request is too large, or the state is too large for a keyed call
     * `:bad_request` - the entity's host does not support the request: release 0.4 has no delete
-    * `{:bad_request, text}` - a Go host has refused the request, for the reason in the text
+    * `{:bad_request, text}` - the cast does not fit its Go handler, for the reason in the text
     * `:unknown_request` - the entity's host has no handler for the cast
     * `:not_started` - this node has started no host of the kind, or it has stopped and no node
       has one
