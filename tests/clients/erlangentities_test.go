@@ -95,11 +95,11 @@ func checkRequests(t *testing.T, e *beam.Node) {
 		{"[R || #{running := R} <- tally:seen({[entity, start], #{kind => basic}})]", "[1,2]"},
 		{"element(1, element(2, paxos_kv_entity:start_link(basic, tally, [])))", "already_started"},
 
-		// A warm call makes no request to the store.
+		// A warm call makes one request to the store.
 		{`telemetry:attach(warm, [paxos_kv, call, stop], fun(_, _, #{request := R}, _) -> Me ! {store, R} end, []),
 			{ok, 3} = Call(basic, <<"a">>, count), {ok, 4} = Call(basic, <<"a">>, add),
 			telemetry:attach(warm, [paxos_kv, call, stop], fun(_, _, _, _) -> ok end, []),
-			[receive {store, R} -> R after 0 -> none end || _ <- [1, 2]]`, "[swap,none]"},
+			[receive {store, R} -> R after 0 -> none end || _ <- [1, 2, 3]]`, "[revs,swap,none]"},
 
 		{`Call(basic, <<"b">>, {run, fun paxos_kv_entity:erase/0}), Call(basic, <<"b">>, {stop, normal})`, "{ok,stopping}"},
 	})
@@ -280,7 +280,7 @@ func TestErlangEntitiesMoveBetweenHosts(t *testing.T) {
 }
 
 // The host of an instance stops noticing anything, as when it is paused, and loses its key. When
-// the instance saves, its successor has.
+// the instance saves or replies, its successor has saved.
 func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	parts.Long(t)
@@ -288,14 +288,17 @@ func TestStaleErlangInstanceCannotOverwriteSuccessor(t *testing.T) {
 	_, nodes, network := erlclient.StartCluster(t)
 	a, b := startTally(t, beam.All()[1], "a", network, nodes...), startTally(t, beam.All()[0], "b", network, nodes...)
 	hostOn(t, "fenced", "#{}", a)
-	a.Eval(`{ok, 1} = Call(fenced, <<"x">>, add), Stale = Instance(fenced, <<"x">>), ok = sys:suspend(fenced),
+	a.Eval(`{ok, 1} = Call(fenced, <<"x">>, add), Stale = Instance(fenced, <<"x">>), Instance(fenced, <<"y">>),
+		ok = sys:suspend(fenced),
 		Key = {paxos_kv_entity_host, fenced, whereis(fenced)}, {ok, _, Rev} = paxos_kv:get(Key, [rev], 60000),
 		ok = paxos_kv:delete(Key, Rev, [{timeout, 60000}])`)
 	b.Eval("tally:host(fenced, #{})")
 	beam.AwaitEval(t, b, "paxos_kv_entity:hosts(fenced)", "['b@127.0.0.1']")
 	require.Equal(t, "[{ok,2},{ok,3}]", b.Eval(`[Call(fenced, <<"x">>, add) || _ <- [1, 2]]`))
+	require.Equal(t, "{ok,1}", b.Eval(`Call(fenced, <<"y">>, add)`))
 	beam.Evals(t, a, [][2]string{
-		{`Call(fenced, <<"x">>, count)`, "{ok,1}"},
+		{`Call(fenced, <<"y">>, count)`, "{error,indeterminate}"},
+		{`paxos_kv_entity:call(fenced, <<"x">>, count, #{stale => true, timeout => 60000})`, "{ok,1}"},
 		{`{Call(fenced, <<"x">>, add), is_process_alive(Stale)}`, "{{error,indeterminate},false}"},
 		{`length(tally:seen("cannot save.*later instance"))`, "1"},
 		{`{ok, {{Owner, _}, Count}} = Record(fenced, <<"x">>), {node(Owner), Count}`, "{'b@127.0.0.1',3}"},

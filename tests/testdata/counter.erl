@@ -62,8 +62,6 @@ singleton(Name) ->
 request(Op, Kind, Id, huge, Ms) -> request(Op, Kind, Id, <<0:(65 bsl 20)/unit:8>>, Ms);
 request(call, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, Ms);
 request({once, Key}, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, once => Key});
-request({compare, {once, Key}}, Kind, Id, Message, Ms) ->
-    paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, once => Key, compare => true});
 request(notify, Kind, Id, Positions, Ms) -> paxos_kv_entity_route:request(self(), Kind, mail, Id, Positions, Ms);
 request(cause, Kind, Id, Message, Ms) -> paxos_kv_entity:call(Kind, Id, Message, #{timeout => Ms, cause => true});
 request(cast, Kind, Id, Message, Ms) -> paxos_kv_entity:cast(Kind, Id, Message, Ms);

@@ -46,13 +46,21 @@ defmodule PaxosKV.Client.EntityTest do
     assert {:ok, {[], _}} = call.(DateTime.add(DateTime.utc_now(), 3600))
   end
 
-  test "a key with compare refuses another request" do
+  test "a key refuses another request" do
     kind = :"compared #{System.system_time()}"
     start_supervised!({Entity, name: kind, module: Basket, repeatable: true})
-    options = [once: {"key", {:retention, 60_000}}, compare: true, timeout: @timeout]
+    options = [once: {"key", {:retention, 60_000}}, timeout: @timeout]
     assert {:ok, reply} = Entity.call(kind, "a", :items, options)
     assert Entity.call(kind, "a", :erase, options) == {:error, :key_reused}
     assert Entity.call(kind, "a", :items, options) == {:ok, reply}
+  end
+
+  test "a host migrates the state of an earlier version" do
+    kind = :"migrated #{System.system_time()}"
+    {:ok, _} = Client.put({:paxos_kv_entity, kind, "a"}, {:idle, :apple}, mutable: true)
+    host = {Entity, name: kind, module: Basket, version: 1, migrations: %{0 => &List.wrap/1}}
+    start_supervised!(host)
+    assert {:ok, {[:apple], _}} = Entity.call(kind, "a", :items, stale: true, timeout: @timeout)
   end
 
   defmodule Collector do
