@@ -197,9 +197,10 @@ func retriedMessage(o operator) {
 // Each message posts the next one at once, so no command could drop them one by one.
 func deleteWithMessages(o operator) {
 	o.begin(ledgers, o.a)
-	id, other := o.id(o.a), o.id(o.a)
+	id, other, sender := o.id(o.a), o.id(o.a), o.id(o.a)
 	o.post(other, o.to(other, "timer").at(after(time.Hour)))
-	kept := o.tickets(other)
+	o.post(sender, o.to(other, "foreign").at(after(time.Hour)))
+	kept := o.tickets(sender)
 	out, errs := o.entity(0, other, "--delete", "-o", "term")
 	require.Equal(o, "ok\n", out)
 	require.Contains(o, errs, "--drop-messages")

@@ -27,7 +27,10 @@ var messageScenarios = []scenario{
 	{"message: backoff", failingMessageBlocksOnlyFollowers},
 	{"message: dropped predecessor", droppedPredecessorReleasesFollowers},
 	{"message: canceled predecessor", canceledPredecessorReleasesFollowers},
-	{"message: rejection", rejectionConsumesMessage},
+	{"message: rejection", rejectedMessageIsKept},
+	{"message: delete drops timers", deleteDropsOwnTimers},
+	{"message: void timers", startDropsVoidTimers},
+	{"message: index of timers", endedTimersLeaveNoIndexKey},
 	{"message: no host", messageWaitsForHost},
 	{"message: alarm", alarmCommitsWithMessage},
 }
@@ -139,16 +142,17 @@ func messageFollowsOthers(s *scene) {
 	s.requireNotes(second, "second")
 }
 
-// A timer outlives the delete of its entity, which then starts without a state. The timer fails
-// until then, so it is pending however slow the machine is.
+// A timed message of another sender outlives the delete of its receiver, which then starts without
+// a state. It fails until then, so it is pending however slow the machine is.
 func timerIsNotEarly(s *scene) {
 	s.begin(ledgers, s.a, s.b)
 	near, far := after(soon), after(afterSleep)
-	deleted, receiver := s.id(s.a), s.id(s.b)
+	sender, deleted, receiver := s.id(s.a), s.id(s.a), s.id(s.b)
 	s.a.set(handlerFails, label(deleted, "timer"), true)
-	s.post(deleted, s.to(deleted, "timer").at(far), s.to(receiver, "near").at(near),
+	s.act(deleted, action{Note: "saved"}).returns(noted(1))
+	s.post(sender, s.to(deleted, "timer").at(far), s.to(receiver, "near").at(near),
 		s.to(receiver, "distant").at(after(time.Hour)), s.to(receiver, "far").at(far).following())
-	tickets := s.tickets(deleted)
+	tickets := s.tickets(sender)
 	s.do(opDelete, deleted).returns("ok")
 	s.a.set(handlerFails, label(deleted, "timer"), false)
 	s.awaitNotes(deleted, "timer")
@@ -287,19 +291,6 @@ func (s *scene) putUnlisted(id string, follows ...entitykey.Ticket) entitykey.Ti
 	s.putMessages([]entitykey.Message{m})
 	s.notify(m.Ticket)
 	return m.Ticket
-}
-
-func rejectionConsumesMessage(s *scene) {
-	s.begin(ledgers, s.a, s.b)
-	for i, home := range s.serving {
-		receiver := s.id(home)
-		rejected := s.to(receiver, "rejected")
-		rejected.Action.Rejects = true
-		s.post(s.id(s.serving[1-i]), rejected, s.to(receiver, "follower"))
-		s.awaitMessages()
-		s.requireNotes(receiver, "follower")
-		require.Equal(s, 1, s.runs(home, receiver, "rejected"))
-	}
 }
 
 // The kind has no host at first, and then one that is not repeatable. Waiting is no failure.
