@@ -97,7 +97,7 @@ func TestElixirGuideStepsWork(t *testing.T) {
 		all[other].reads("{:ok, 70}\n")
 		all[other].enter(g.take("fire_alarm"))
 		all[other].reads("{{:reply, 5, 5}, %{state: 5}}")
-		all[other].runsElixir(g.takeAll("fire_message", "cause: true"))
+		all[other].runsElixir(g.takeAll("fire_message", "cause: true", "Testing.migrate"))
 		all[other].runsElixir(`saved = %{state: %{__struct__: Tick.Cart, sum: 30, newer: 1}}
 {{:ok, cart}, _} = Entity.Testing.run(saved, fn -> Tick.Cart.init("a") end)
 %{__struct__: Tick.Cart, sum: 30, discount: 0, newer: 1} = cart

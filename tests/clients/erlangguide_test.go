@@ -62,7 +62,7 @@ func TestErlangGuideStepsWork(t *testing.T) {
 		all[other].enter(g.take("fire_alarm"))
 		all[other].reads("#{state => 5}")
 
-		all[other].runsErlang(g.takeAll("c(wallet)", "start_link(orders", "c(product)", "my_events", "{ok, red} = ", "has_quorum"))
+		all[other].runsErlang(g.takeAll("c(wallet)", "start_link(orders", "c(product)", "testing:migrate", "my_events", "{ok, red} = ", "has_quorum"))
 
 		project, config := g.take("git_subdir"), g.take("[{paxos_kv, [{nodes")
 		if o.Release == "25" { // the other has neither git nor rebar3
