@@ -32,7 +32,7 @@ func TestErlangKeyedCallsAndMessagesCommitOnlyTheirOutcome(t *testing.T) {
 	})
 }
 
-// A gen_server sends the reply of a stop after terminate/2, so a change there cannot commit with it.
+// A gen_server replies to a stop after terminate/2, so a change there cannot commit with the reply.
 func checkStopWithReply(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
 		{`[Attempt(mailed, <<"keyed">>, R) || R <- [Closing(bye, Saving(7)), add_in_memory]]`, "[{error,indeterminate},{ok,1}]"},
