@@ -35,7 +35,7 @@ func TestFullCluster(t *testing.T) {
 			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
 			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
 			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster},
-				{"backlog", backlogOnFullCluster}})
+				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}})
 		})
 	}
 }
@@ -170,4 +170,22 @@ func backlogOnFullCluster(s *scene) {
 	require.True(s, bucket.OfNode(s.cluster.Node(0)).Driver.Capacity().Refusing)
 	s.requireNotes("new", "first")
 	free()
+}
+
+// A rejection adds no data, so it blocks no follower. The message is kept.
+func rejectionOnFullCluster(s *scene) {
+	s.begin(ledgers, s.a)
+	s.act("receiver", action{Note: "first"}).returns(noted(1))
+	s.a.set(held, label("receiver", "rejected"), true)
+	rejected := s.to("receiver", "rejected")
+	rejected.Action.Rejects = true
+	s.post("sender", rejected)
+	ticket := s.tickets("sender")[0]
+	s.awaitPasses(s.a, held, label("receiver", "rejected"), 1)
+	defer s.fillQuota()()
+
+	s.a.set(held, label("receiver", "rejected"), false)
+	s.awaitMessages()
+	_, err := s.store.Get(apptest.Context(s), ticket.RejectedKey())
+	require.NoError(s, err)
 }
