@@ -1,7 +1,8 @@
 // Package entitytest tests entities without waiting for real time.
 //
-// A [World] runs the handlers of typed entities without a cluster. [Stop], [FireAlarm], [Pending]
-// and [FireMessage] also work in a real cluster, such as that of package paxoskvtest.
+// A [World] runs the handlers of typed entities without a cluster. [Stop], [FireAlarm], [Pending],
+// [FireMessage], [Rejected] and [RetryRejected] also work in a real cluster, such as that of
+// package paxoskvtest.
 package entitytest
 
 import (
