@@ -354,8 +354,8 @@ cast(Name, Id, Message) ->
 
 %% @doc Like call/4, but sends a gen_server cast. It returns when the entity's host has queued the
 %% message. The instance or its successor handles the casts of one process once and in order, unless
-%% that host fails, or stops with a backlog that no other host can adopt. It slows a fast sender
-%% down while the entity's queue is almost full, or would take over half of the option `shutdown'.
+%% that host crashes or loses the quorum. A clean stop stores them. It slows a fast sender down
+%% while the entity's queue is almost full, or would take over half of the option `shutdown'.
 -spec cast(atom(), id(), term(), timeout() | request_options()) -> ok | error().
 cast(Name, Id, Message, TimeoutOrOptions) when is_binary(Id) ->
     paxos_kv_entity_caller:command(Name, cast, Id, Message, TimeoutOrOptions).

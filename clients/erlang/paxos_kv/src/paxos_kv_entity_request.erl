@@ -68,7 +68,8 @@
 position() ->
     erlang:unique_integer([monotonic, positive]).
 
--spec new(gen_server:from(), op(), Payload :: binary(), Timeout :: non_neg_integer()) -> request().
+-spec new(gen_server:from() | answered, op(), Payload :: binary(), Timeout :: non_neg_integer()) ->
+    request().
 new(From, Op, Payload, Timeout) ->
     #request{key = {position(), 0}, op = Op, from = From,
              body = {encoded, Payload}, bytes = byte_size(Payload),

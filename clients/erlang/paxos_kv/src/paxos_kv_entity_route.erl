@@ -151,7 +151,7 @@ on_located(stopped, R) ->
 on_located(none, R) ->
     retry(none, R);
 %% The instances need each other to finish their work. Other callers would add to a backlog that no
-%% host can adopt. A gen_server cast may be from an instance, and would otherwise be lost anyway.
+%% host can run now. A gen_server cast may be from an instance, and would otherwise be lost anyway.
 on_located({draining, To}, #request{sender = Sender} = R) ->
     case Sender =:= unknown orelse ancestor(Sender) =/= none of
         true ->

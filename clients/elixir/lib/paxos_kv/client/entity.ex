@@ -253,7 +253,7 @@ defmodule PaxosKV.Client.Entity do
   @doc """
   Like `call/4`, but sends a cast. It returns when the entity's host has queued the message. The
   instance or its successor handles the casts of one process once and in order, unless that host
-  fails, or stops with a backlog that no other host can adopt. It slows a fast sender down while the
+  crashes or loses the quorum. A clean stop stores them. It slows a fast sender down while the
   entity's queue is almost full, or would take over half of the option `:shutdown`.
   """
   @spec cast(atom, id, term, timeout | request_options) :: :ok | error
