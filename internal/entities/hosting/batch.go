@@ -16,17 +16,22 @@ const maxBatchBytes = 1 << 20
 
 func (op Op) isBatch() bool { return op == castBatch || op == adopt }
 
-// firstBatch returns the payloads of as many attempts as fit into a batch, and at most limit.
-func firstBatch(attempts iter.Seq[*attempt], limit int) (casts []term.Raw) {
+// firstBatch returns as many payloads as fit into a batch, and at most limit.
+func firstBatch(payloads iter.Seq[term.Raw], limit int) (casts []term.Raw) {
 	bytes := 0
-	for a := range attempts {
-		bytes += len(a.Payload)
+	for payload := range payloads {
+		bytes += len(payload)
 		if len(casts) == limit || len(casts) > 0 && bytes > maxBatchBytes {
 			break
 		}
-		casts = append(casts, a.Payload)
+		casts = append(casts, payload)
 	}
 	return casts
+}
+
+// payloads iterates over the payloads in a queue, from the oldest.
+func (q *queue) payloads(yield func(term.Raw) bool) {
+	q.all(func(a *attempt) bool { return yield(a.Payload) })
 }
 
 func newBatch(op Op, id string, casts []term.Raw) Request {

@@ -28,10 +28,15 @@ const (
 	hurrying
 )
 
-// announceWait is how long the moves of a drain wait for its announcement.
-const announceWait = 2 * time.Second
+const (
+	// announceWait is how long the moves of a drain wait for its announcement.
+	announceWait = 2 * time.Second
+	// storeWait is how long a drain waits after the shutdown time, while it stores casts.
+	storeWait = 5 * time.Second
+)
 
-// drain moves all entities to other hosts, within the shutdown time.
+// drain moves all entities to other hosts, within the shutdown time. Only the storing of casts may
+// take longer.
 func (m *mandate) drain() {
 	h := m.host
 	ctx, cancel := context.WithTimeout(m.held, h.Shutdown)
@@ -63,9 +68,12 @@ func (m *mandate) drain() {
 	m.enterPhase(hurrying)
 	m.awaitEmpty(ctx)
 	if !m.isOver() {
-		m.abandon()
+		storing, cancelStoring := context.WithTimeout(m.held, storeWait)
+		defer cancelStoring()
+		awaitRemoval(storing, m.abandon())
+		m.kill()
 	}
-	m.logLostCasts()
+	m.logLeftCasts()
 }
 
 // announceDrain sets the host key to draining, so that other hosts take the entities. It retries
@@ -101,8 +109,10 @@ func (m *mandate) enterPhase(phase drainPhase) {
 }
 
 // awaitEmpty waits until the current entities have left the host, or ctx is done.
-func (m *mandate) awaitEmpty(ctx context.Context) {
-	for _, e := range m.snapshot() {
+func (m *mandate) awaitEmpty(ctx context.Context) { awaitRemoval(ctx, m.snapshot()) }
+
+func awaitRemoval(ctx context.Context, entities []*hostedEntity) {
+	for _, e := range entities {
 		select {
 		case <-e.removed:
 		case <-ctx.Done():
@@ -113,27 +123,31 @@ func (m *mandate) awaitEmpty(ctx context.Context) {
 // maxLoggedIDs limits the ids in a log line.
 const maxLoggedIDs = 10
 
-// abandon kills the instances that have not stopped within the drain, and logs them.
-func (m *mandate) abandon() {
+// abandon kills the instances that have not stopped within the drain, and logs them. It returns
+// the entities that may still have casts to store.
+func (m *mandate) abandon() (withCasts []*hostedEntity) {
 	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
-	m.kill()
 	var ids []string
 	for id, e := range m.entities {
 		if e.instance != nil {
 			ids = append(ids, id)
 			e.instance.end(lifecycle.Crashed, "kill")
 		}
+		if len(e.left) > 0 || e.casts.len() > 0 || e.hasStoredCasts || e.machine.State() == lifecycle.Claiming {
+			withCasts = append(withCasts, e)
+		}
 	}
 	if len(ids) > 0 {
 		h.log().Warn("the drain timed out, so instances are killed and lose their unsaved state", "abandoned", len(ids),
 			"ids", ids[:min(len(ids), maxLoggedIDs)], "shutdown", h.Shutdown, "hint", "raise Kind.Shutdown, or shorten Terminate")
 	}
+	return withCasts
 }
 
-// logLostCasts logs the number of acknowledged casts for which the drain had no time.
-func (m *mandate) logLostCasts() {
+// logLeftCasts logs the numbers of acknowledged casts for which the drain had no time.
+func (m *mandate) logLeftCasts() {
 	h := m.host
 	h.mu.Lock()
 	defer h.unlock()
@@ -141,8 +155,11 @@ func (m *mandate) logLostCasts() {
 		e.dropCasts()
 	}
 	m.isCountingLosses = false
+	if m.storedCasts > 0 {
+		h.log().Info("acknowledged casts are stored for the next host", "casts", m.storedCasts)
+	}
 	if m.lostCasts > 0 {
-		h.log().Warn("the drain ran out of time, so acknowledged casts are lost", "casts", m.lostCasts,
-			"shutdown", h.Shutdown, "hint", "raise Kind.Shutdown")
+		h.log().Warn("the drain cannot store acknowledged casts, so those casts are lost", "casts", m.lostCasts,
+			"hint", "check that the cluster has a quorum, and is neither full nor overloaded")
 	}
 }

@@ -1,16 +1,21 @@
 package hosting
 
 import (
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 
+	"github.com/paxoskv/paxoskv/internal/base/status"
+	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/lifecycle"
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A drain hands the casts that it has no time for over to the entity's next host. It does so before
-// it releases the record, so no newer request can start the successor and overtake them.
+// A host stores the casts that it leaves, and the next claim takes them. It sends them to the next
+// host instead if that host would not find them in time, or the store refuses them. Both precede
+// the release of the record, so no newer request can start the successor and overtake them.
 
 // handsOverCasts reports whether the entity leaves with its casts, instead of handling them first.
 // It is called with the host's mutex held.
@@ -19,38 +24,95 @@ func (e *hostedEntity) handsOverCasts() bool {
 	return phase == hurrying || (phase == closing || isOwnedElsewhere) && e.belongsElsewhere()
 }
 
-// handOver sends the casts to the next host, and calls release. Casts that remain are lost.
-func (e *hostedEntity) handOver(release func()) {
-	id := e.id
-	v := e.sendCasts(maxEntityRequests, func(casts []term.Raw) Request { return newBatch(adopt, id, casts) })
-	release()
-	if v != badRequest {
+// handOver passes on the casts in e.left, and releases the record. Casts that remain are lost. Like
+// the following methods of hostedEntity, it takes the mutex.
+func (e *hostedEntity) handOver(r *fenced.Record, to etf.Atom) {
+	if len(e.leftCasts()) == 0 {
+		_ = r.Release(to) // see Record.replaceOwner in fenced
 		return
 	}
-	e.mandate.host.log().Warn("the next host cannot adopt the casts of a moving entity, so newer requests may overtake them",
-		"id", id, "hint", "upgrade all hosts of the kind")
-	e.sendCasts(1, func(casts []term.Raw) Request { return Request{Op: Cast, ID: id, Payload: casts[0]} })
+	h := e.mandate.host
+	adoption := unavailable
+	adoptsFirst := !r.IsClaimed() || !e.isStorageKnownToSuccessor()
+	if adoptsFirst {
+		adoption = e.sendCasts(maxEntityRequests, e.adoptRequest)
+	}
+	if casts := e.leftCasts(); len(casts) > 0 && adoption != badRequest {
+		err := r.StoreCasts(casts)
+		if err == nil {
+			e.onCastsStored(len(casts))
+			_ = r.ReleaseWithCasts() // after an error, a pass finds the casts
+			return
+		}
+		if !adoptsFirst && !errors.Is(err, status.ErrIndeterminate) {
+			adoption = e.sendCasts(maxEntityRequests, e.adoptRequest)
+		}
+	}
+	_ = r.Release(to)
+	if adoption == badRequest {
+		h.log().Warn("the next host cannot adopt the casts of a moving entity, so newer requests may overtake them",
+			"id", e.id, "hint", "upgrade all hosts of the kind")
+		e.sendCasts(1, func(casts []term.Raw) Request { return Request{Op: Cast, ID: e.id, Payload: casts[0]} })
+	}
 }
 
-// sendCasts sends the hosted entity's casts, up to limit in each request, until one fails. They
-// stay in the hosted entity until they are acknowledged, so that a drain that times out counts them
-// as lost.
+func (e *hostedEntity) adoptRequest(casts []term.Raw) Request { return newBatch(adopt, e.id, casts) }
+
+func (e *hostedEntity) leftCasts() []term.Raw {
+	h := e.mandate.host
+	h.mu.Lock()
+	defer h.unlock()
+	return e.left
+}
+
+func (e *hostedEntity) onCastsStored(count int) {
+	h := e.mandate.host
+	h.mu.Lock()
+	defer h.unlock()
+	if !e.isRemoved() {
+		e.left, e.hasStoredCasts = nil, true
+	}
+	if h.active.Err() != nil {
+		e.mandate.storedCasts += count
+	}
+}
+
+// isStorageKnownToSuccessor reports whether the next host, if there is one, takes stored casts.
+func (e *hostedEntity) isStorageKnownToSuccessor() bool {
+	h := e.mandate.host
+	h.mu.Lock()
+	defer h.unlock()
+	hosts := h.members.Load()
+	to := hosts.place(e.id, e.meta().Version)
+	return !slices.ContainsFunc(*hosts, func(m member) bool { return m.Pid == to && (m.isOld() || !m.info.Casts) })
+}
+
+// sendCasts sends the casts in e.left to another host, up to limit in each request, until one
+// fails. They stay there until they are acknowledged, so that a drain that times out counts them as
+// lost. Those of an indeterminate request are dropped, because they must not run twice.
 func (e *hostedEntity) sendCasts(limit int, requestFor func([]term.Raw) Request) verdict {
 	h := e.mandate.host
 	h.mu.Lock()
 	defer h.unlock()
-	for e.casts.len() > 0 {
-		casts, version := firstBatch(e.casts.all, limit), e.meta().Version
+	deadline := time.Now().Add(h.Shutdown)
+	for len(e.left) > 0 {
+		if !e.belongsElsewhere() {
+			return unavailable
+		}
+		casts, version := firstBatch(slices.Values(e.left), limit), e.meta().Version
 		h.unlock()
 		r := requestFor(casts)
 		r.version = version
-		o := h.route(e.mandate.running, r, time.Now().Add(h.Shutdown))
+		v := h.route(e.mandate.running, r, deadline).verdict
 		h.mu.Lock()
-		if o.verdict != succeeded {
-			return o.verdict
+		if len(e.left) > 0 && (v == succeeded || v == indeterminate) { // unless they are dropped
+			e.left = e.left[len(casts):]
+			if v == indeterminate {
+				e.logLostCasts(len(casts))
+			}
 		}
-		for range casts {
-			e.casts.pop()
+		if v != succeeded {
+			return v
 		}
 	}
 	return succeeded
@@ -68,11 +130,20 @@ func (m *mandate) adopt(a *attempt) {
 		e = m.newHostedEntity(a.ID)
 	}
 	h.answer(a, acknowledged)
-	if e.instance != nil {
-		a.eachCast(e.instance.queueCast)
-	} else {
-		a.eachCast(e.casts.push)
-	}
+	e.inherit(a.batch)
 	e.releaseDeadline = time.Now().Add(h.Shutdown + DefaultTimeout)
 	e.step(lifecycle.Requested)
+}
+
+// inherit queues casts that another host or mandate has acknowledged. It is called with the mutex
+// held.
+func (e *hostedEntity) inherit(casts []term.Raw) {
+	for _, payload := range casts {
+		a := &attempt{Request: Request{Op: Cast, ID: e.id, Payload: payload}, answered: true}
+		if e.instance != nil {
+			e.instance.queueCast(a)
+		} else {
+			e.casts.push(a)
+		}
+	}
 }

@@ -51,6 +51,8 @@ type Host struct {
 	// may have to move, and freed that some may have no owner. published signals every copy.
 	members                  atomic.Pointer[members]
 	placed, freed, published signal
+	// hostsChanged signals that an entity with stored casts may have got a host.
+	hostsChanged signal
 	// infoErased signals that the host's info key may be absent.
 	infoErased signal
 	// isIndexComplete is this node's copy of the index state. mayLackHints is set while the host
@@ -114,7 +116,7 @@ func newHost(s spec, front gen.Process) (*Host, error) {
 	if !h.singleton {
 		h.members.Store(new(members))
 		h.placed, h.freed, h.published = make(signal, 1), make(signal, 1), make(signal, 1)
-		h.infoErased, h.indexChanged = make(signal, 1), make(signal, 1)
+		h.infoErased, h.indexChanged, h.hostsChanged = make(signal, 1), make(signal, 1), make(signal, 1)
 		h.awaiting, h.monitored = make(map[uint64]*attempt), make(map[etf.Pid]bool)
 		h.inCallback = make(map[*Instance]struct{})
 		h.plainCasts, h.dropped = make(map[string]*plainQueue), make(map[verdict]droppedCasts)

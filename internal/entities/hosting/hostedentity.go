@@ -13,6 +13,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/paxos"
 	"github.com/paxoskv/paxoskv/internal/store/bucket"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
+	"github.com/paxoskv/paxoskv/term"
 )
 
 // hostedEntity is an entity on its host, for as long as its record may name the mandate. Its
@@ -31,6 +32,10 @@ type hostedEntity struct {
 	// instance of the latest claim has begun a request.
 	casts      queue
 	progressed bool
+	// left has the casts that this host will not run: those that it cannot decode, and from the
+	// release on all others. hasStoredCasts is set once a release has stored some.
+	left           []term.Raw
+	hasStoredCasts bool
 	// dismissals are the requests to stop or delete the entity.
 	dismissals []*attempt
 	overload   overload
@@ -105,16 +110,27 @@ func (e *hostedEntity) meta() entitykey.Meta {
 	return e.record.Meta()
 }
 
-// dropCasts discards the casts that no instance will handle. A drain logs their total.
+// dropCasts discards the casts that no instance will handle.
 func (e *hostedEntity) dropCasts() {
-	n := e.casts.len()
-	for e.casts.pop() != nil {
+	e.leaveCasts()
+	e.logLostCasts(len(e.left))
+	e.left = nil
+}
+
+// leaveCasts moves the queued casts to e.left.
+func (e *hostedEntity) leaveCasts() {
+	for e.casts.len() > 0 {
+		e.left = append(e.left, e.casts.pop().Payload)
 	}
+}
+
+// logLostCasts logs a number of lost casts, unless a drain logs their total.
+func (e *hostedEntity) logLostCasts(n int) {
 	switch {
 	case e.mandate.isCountingLosses:
 		e.mandate.lostCasts += n
 	case n > 0:
-		e.mandate.host.log().Warn("acknowledged casts are lost, because the host has lost its key or no instance can handle them",
+		e.mandate.host.log().Warn("acknowledged casts are lost, because the host has lost its key, the cluster is full, or no instance can handle them",
 			append(e.logID(), "casts", n)...)
 	}
 }
@@ -225,6 +241,10 @@ func (e *hostedEntity) claim(r *fenced.Record, scanned *paxos.Entry) {
 	if damaged, isDamaged := errors.AsType[*bucket.DamagedError](err); isDamaged && e.awaitsDelete() {
 		err = r.ClaimLost(damaged.Entry)
 	}
+	var stored []term.Raw
+	if err == nil && !h.singleton {
+		stored, err = e.takeStoredCasts(r)
+	}
 	h.mu.Lock()
 	defer h.unlock()
 	e.mandate.claiming--
@@ -234,7 +254,9 @@ func (e *hostedEntity) claim(r *fenced.Record, scanned *paxos.Entry) {
 	e.machine.Remember = h.Remember && !isAbsent // only a request repeats its creation
 	switch {
 	case e.isRemoved():
+		e.logLostCasts(len(stored))
 	case err == nil:
+		e.inherit(stored)
 		e.step(lifecycle.Claimed)
 	case e.owner != etf.Pid{}:
 		e.refuseDismissals(outcome{verdict: moved, owner: e.owner})
@@ -301,6 +323,7 @@ func (e *hostedEntity) release(to etf.Atom) {
 	if cause == lifecycle.Ignored {
 		e.dropCasts()
 	}
+	e.leaveCasts()
 	go func() {
 		defer e.report(lifecycle.Released)
 		if r == nil {
@@ -311,7 +334,7 @@ func (e *hostedEntity) release(to etf.Atom) {
 		if cause == lifecycle.Idled || cause == lifecycle.Exited {
 			_ = r.MoveHint() // after an error the entity starts early, and moves it then
 		}
-		e.handOver(func() { _ = r.Release(to) }) // see Record.replaceOwner in fenced
+		e.handOver(r, to)
 	}()
 }
 

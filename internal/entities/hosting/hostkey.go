@@ -113,7 +113,7 @@ func (h *Host) tryLock(value etf.Term) (*hostKey, error) {
 // putInfo puts the info key, unless it exists. It is tied to the router, and so outlives the host
 // key.
 func (h *Host) putInfo(ctx context.Context, b *bucket.Bucket) error {
-	info := entitykey.Info{Version: h.Version, Index: h.hasIndex(), Options: true, Repeatable: h.isRepeatable()}
+	info := entitykey.Info{Version: h.Version, Index: h.hasIndex(), Options: true, Casts: true, Repeatable: h.isRepeatable()}
 	q := bucket.Query{Key: entitykey.InfoKey(h.kind, h.self), Value: info}
 	q.Tie(bucket.TieToPID(h.self))
 	_, err := bucket.Propose(ctx, b, q)

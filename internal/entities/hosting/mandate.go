@@ -53,6 +53,10 @@ type mandate struct {
 	// is from the last phase of a drain until it logs their number.
 	lostCasts        int
 	isCountingLosses bool
+	// storedCasts counts the casts that the drain has stored.
+	storedCasts int
+	// expectsCasts has the ids whose next claim looks for stored casts, even without their mark.
+	expectsCasts sync.Map
 }
 
 // acquire waits for the host key, and starts a mandate.
@@ -131,6 +135,7 @@ func (m *mandate) serve() {
 	tasks.Go(func() { m.rebalance(accepting) })
 	tasks.Go(func() { h.keepInfo(accepting, m.bucket) })
 	// The drain does not wait for the following tasks, which may be retrying in the store.
+	go m.resumeStoredCasts(accepting)
 	if h.hasIndex() {
 		go m.maintainIndex(accepting)
 	}

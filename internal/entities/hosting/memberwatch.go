@@ -169,6 +169,7 @@ func (h *Host) publish(now members) {
 			continue
 		}
 		h.freed.send()
+		h.hostsChanged.send()
 		h.repeatKeyedCallsTo(m.Pid)
 		if m.isOld() {
 			h.suspectOldHosts()
@@ -180,6 +181,7 @@ func (h *Host) publish(now members) {
 		}
 		if m.Pid == h.self {
 			h.freed.send()
+			h.hostsChanged.send()
 		} else {
 			h.placed.send()
 		}
@@ -187,6 +189,7 @@ func (h *Host) publish(now members) {
 			h.suspectOldHosts()
 		} else if !before.canRun(m.info.Version) { // remembered entities may have waited for it
 			h.freed.send()
+			h.hostsChanged.send()
 		}
 	}
 }

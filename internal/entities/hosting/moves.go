@@ -46,8 +46,8 @@ func (e *hostedEntity) belongsElsewhere() bool {
 const slowMoveTime = time.Second
 
 // moveAll moves a bounded number of entities at a time, and returns when all moves have begun.
-// Until ctx is canceled, it calls restart for each entity that has left, and is wanted or has an
-// alarm soon.
+// Until ctx is canceled, it calls restart for each entity that has left, and is wanted, has stored
+// casts or has an alarm soon.
 func moveAll(ctx context.Context, entities []*hostedEntity, restart func(*hostedEntity)) {
 	inFlight := make(chan struct{}, maxConcurrent)
 	for _, e := range entities {
@@ -63,7 +63,7 @@ func moveAll(ctx context.Context, entities []*hostedEntity, restart func(*hosted
 			defer time.AfterFunc(slowMoveTime, free).Stop()
 			select {
 			case <-e.removed:
-				if e.machine.IsWanted() || e.mandate.host.isSoon(e.meta().Alarm) {
+				if e.machine.IsWanted() || e.hasStoredCasts || e.mandate.host.isSoon(e.meta().Alarm) {
 					restart(e)
 				}
 			case <-ctx.Done():

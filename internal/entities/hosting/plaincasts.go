@@ -89,7 +89,7 @@ func (h *Host) sendPlainCasts(id string, q *plainQueue) {
 		if isClosed(q.stalled) {
 			q.stalled = make(chan struct{})
 		}
-		casts, stalled := firstBatch(q.all, limit), q.stalled
+		casts, stalled := firstBatch(q.payloads, limit), q.stalled
 		h.unlock()
 		v := h.sendPersistently(id, casts, sync.OnceFunc(func() { close(stalled) }))
 		h.mu.Lock()

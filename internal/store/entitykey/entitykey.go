@@ -70,6 +70,8 @@ type Info struct {
 	Index bool `etf:"index"`
 	// Options reports that the host accepts the call deliver with options.
 	Options bool `etf:"options"`
+	// Casts reports that the host takes stored casts.
+	Casts bool `etf:"casts"`
 	// Repeatable reports that the host accepts keyed calls and messages.
 	Repeatable bool `etf:"repeatable"`
 }
