@@ -98,7 +98,7 @@ func checkErasedInfo(t *testing.T, e *beam.Node) {
 	hostOn(t, "described", "#{version => 3}", e)
 	e.Eval(`Info = {paxos_kv_entity_host, described, whereis(described), info},
 		{ok, _, InfoRev} = paxos_kv:get(Info, [rev], 60000), ok = paxos_kv:delete(Info, InfoRev, [{timeout, 60000}])`)
-	beam.AwaitEval(t, e, "paxos_kv:get(Info) =:= {ok, #{version => 3, index => false, options => true}}", "true")
+	beam.AwaitEval(t, e, "paxos_kv:get(Info) =:= {ok, #{version => 3, index => false, options => true, casts => true}}", "true")
 }
 
 // A host key without an info key stands for a host of release 0.4, whose entity has no hint.

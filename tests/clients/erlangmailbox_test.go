@@ -68,5 +68,6 @@ func checkPostponedCasts(t *testing.T, e *beam.Node) {
 	e.LoadErlang("../testdata/postponer.erl")
 	e.Eval(`tally:host(postponing, postponer, #{shutdown => 600000}),
 		[ok = paxos_kv_entity:cast(postponing, <<"a">>, N, 60000) || N <- [1, 2]], tally:unhost(postponing)`)
-	require.Equal(t, "1", e.Eval(`length(tally:seen("2 casts.*<<\"a\">>.*postponing.*lost"))`))
+	require.Equal(t, "1", e.Eval(`length(element(2, paxos_kv:keys([{prefix, {paxos_kv_entity_casts, postponing}}])))`))
+	e.Eval(`paxos_kv:delete_prefix({paxos_kv_entity_casts, postponing})`)
 }

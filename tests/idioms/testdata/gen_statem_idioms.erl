@@ -140,7 +140,6 @@ postponements() ->
        end},
      #{name => "a postponed cast waits for a later request",
        want => [{enter, open}, postponed],
-       differs => {moving, "Postponed casts", [{enter, open}]},
        run => fun(S) ->
            cast(S, once_open(postponed)),
            moved(S),

@@ -27,6 +27,8 @@
 %% milliseconds. The caller of a host that exits cannot know that its request was not delivered.
 -define(QUIET_TIME, 250).
 -define(MAX_LINGER, 1000).
+%% How long a drain waits after the shutdown time while it stores casts, in milliseconds.
+-define(STORE_WAIT, 5000).
 %% In milliseconds.
 -define(POLL_INTERVAL, 10).
 %% The number of abandoned ids in the log.
@@ -80,7 +82,8 @@ drain(#{name := Name, table := Table, shutdown := Shutdown} = Kind, Host) ->
         escalate(finish, Host, Deadline - Shutdown div 4) orelse
         escalate(hurry, Host, Deadline) orelse
         abandon(Kind, Host),
-    log_lost_casts(paxos_kv_entity_table:lost_casts(Table), Kind),
+    _ = [log_casts(Outcome, paxos_kv_entity_table:add_casts(Table, Outcome, 0), Name)
+         || Outcome <- [stored, lost]],
     ok = paxos_kv_entity_host:unlock(Host),
     _ = await(fun is_quiet/1, Host, paxos_kv_retry:deadline(?MAX_LINGER)),
     await(fun has_routed_all/1, Host, Deadline).
@@ -101,20 +104,26 @@ escalate(Urgency, Host, Deadline) ->
          || {_, Slot, _} <- paxos_kv_entity_host:slots(Host)],
     await(fun is_empty/1, Host, Deadline).
 
-log_lost_casts(0, _) ->
+log_casts(_, 0, _) ->
     ok;
-log_lost_casts(Casts, #{name := Name, shutdown := Shutdown}) ->
+log_casts(stored, Casts, Name) ->
+    ?LOG_INFO("paxos_kv: ~b acknowledged casts to entities of ~0tp are stored for the next host",
+              [Casts, Name]);
+log_casts(lost, Casts, Name) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to entities of ~0tp are lost, because the drain "
-                 "had no time for them within ~b ms, and no other host has adopted them; "
-                 "raise the option shutdown",
-                 [Casts, Name, Shutdown]).
+                 "cannot store them; check that the cluster has a quorum, "
+                 "and is neither full nor overloaded",
+                 [Casts, Name]).
 
 abandon(#{name := Name, shutdown := Shutdown}, Host) ->
-    Ids = [Id || {Id, _, _} <- paxos_kv_entity_host:slots(Host)],
-    ok = paxos_kv_entity_host:abandon(Host),
+    Slots = paxos_kv_entity_host:slots(Host),
+    Ids = [Id || {Id, _, _} <- Slots],
+    _ = [paxos_kv_entity_slot:move(Slot, abandon) || {_, Slot, _} <- Slots],
     ?LOG_WARNING("paxos_kv: abandoning ~b entities of ~0tp, such as ~0tp, because they have not "
                  "moved within ~b ms; their unsaved state is lost; raise the option shutdown",
                  [length(Ids), Name, lists:sublist(Ids, ?MAX_LOGGED), Shutdown]),
+    _ = await(fun is_empty/1, Host, paxos_kv_retry:deadline(?STORE_WAIT)),
+    ok = paxos_kv_entity_host:abandon(Host),
     %% The unlock must follow the kill of the trees, even if an overload delays that.
     await(fun is_empty/1, Host, infinity).
 

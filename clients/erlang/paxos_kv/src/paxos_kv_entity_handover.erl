@@ -1,4 +1,5 @@
-%% @private Passes the casts that an instance has left to the entity's next host. They precede the
+%% @private Passes on the casts that a slot leaves. It stores them for the next claim, or sends them
+%% to the next host if that would not find them in time, or the store refuses them. Both precede the
 %% release of the record, so no newer request can overtake them.
 -module(paxos_kv_entity_handover).
 
@@ -8,12 +9,15 @@
          classify/2,
          goal/3,
          start_link/4,
+         is_in_progress/1,
+         needs_restart/2,
          report_lost/3,
          run/4]).
 
 -export_type([handover/0]).
 
-%% The number of casts that the next host has not confirmed. The slot can read it after a kill.
+%% The numbers of casts that are not passed on yet, and that are stored. The slot can read them
+%% after a kill.
 -type progress() :: atomics:atomics_ref().
 
 -record(handover, {
@@ -29,6 +33,9 @@
 %% The arguments of paxos_kv_entity_jobs:run/5, or none if the slot has no record.
 -type release() :: [term()] | none.
 
+%% The indexes of a progress.
+-define(REMAINING, 1).
+-define(STORED, 2).
 %% The size at which a chunk ends, in bytes.
 -define(CHUNK_SIZE, 1024 * 1024).
 %% The delay after the reply busy, in milliseconds.
@@ -82,57 +89,147 @@ is_possible({#{name := Name}, Id} = Subject) ->
 version({#{table := Table, version := Own}, Id}) ->
     paxos_kv_entity_table:version(Table, Id, Own).
 
-%% @doc Starts a paxos_kv_job that also releases the record.
--spec start_link(subject(), [paxos_kv_entity_request:request()], release(), handover()) ->
-    {pid(), handover()}.
-start_link(Subject, Casts, Release, Handover) ->
-    Progress = atomics:new(1, []),
-    ok = atomics:put(Progress, 1, length(Casts) + remaining(Handover)),
-    Payloads = lists:map(fun paxos_kv_entity_request:payload/1, Casts),
-    Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Payloads, Release, Progress]),
-    {Job, Handover#handover{transfer = {sending, Progress}}}.
-
-%% @doc Reports the casts that a retiring slot drops, and those that its job has not delivered. A
-%% drain logs the total of its slots.
--spec report_lost(Dropped :: non_neg_integer(), subject(), handover()) -> ok.
-report_lost(Dropped, {#{table := Table}, _} = Subject, #handover{urgency = Urgency} = H) ->
-    case Dropped + remaining(H) of
-        0 ->
-            ok;
-        Casts when Urgency =/= none ->
-            paxos_kv_entity_table:add_lost_casts(Table, Casts);
-        Casts ->
-            paxos_kv_entity_report:log(Subject, lost_casts, Casts)
+%% Returns the serving host of another node on which the entity belongs.
+next_host({#{table := Table}, Id} = Subject) ->
+    case paxos_kv_entity_table:place(Table, Id, version(Subject)) of
+        Host when is_pid(Host), node(Host) =/= node() ->
+            Host;
+        _ ->
+            none
     end.
 
-remaining(#handover{transfer = {sending, Progress}}) ->
-    atomics:get(Progress, 1);
-remaining(_) ->
+%% @doc Starts a paxos_kv_job that passes on encoded casts, and releases the record.
+-spec start_link(subject(), [binary()], release(), handover()) -> {pid(), handover()}.
+start_link(Subject, Casts, Release, Handover) ->
+    Progress = atomics:new(2, []),
+    ok = atomics:put(Progress, ?REMAINING, length(Casts) + count(?REMAINING, Handover)),
+    Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Casts, Release, Progress]),
+    {Job, Handover#handover{transfer = {sending, Progress}}}.
+
+%% @doc Whether the slot has begun to pass on casts.
+-spec is_in_progress(handover()) -> boolean().
+is_in_progress(H) ->
+    count(?REMAINING, H) + count(?STORED, H) > 0.
+
+%% @doc Whether a retiring slot has stored casts that another host can run now.
+-spec needs_restart(subject(), handover()) -> boolean().
+needs_restart(Subject, H) ->
+    count(?STORED, H) > 0 andalso next_host(Subject) =/= none.
+
+%% @doc Reports the casts that a retiring slot drops, and those that its job has not passed on. A
+%% drain logs the totals of its slots, including that of the stored casts.
+-spec report_lost(Dropped :: non_neg_integer(), subject(), handover()) -> ok.
+report_lost(Dropped, Subject, #handover{urgency = none} = H) ->
+    Lost = Dropped + count(?REMAINING, H),
+    _ = Lost > 0 andalso paxos_kv_entity_report:log(Subject, lost_casts, Lost),
+    ok;
+report_lost(Dropped, {#{table := Table}, _}, H) ->
+    _ = paxos_kv_entity_table:add_casts(Table, lost, Dropped + count(?REMAINING, H)),
+    _ = paxos_kv_entity_table:add_casts(Table, stored, count(?STORED, H)),
+    ok.
+
+count(Index, #handover{transfer = {sending, Progress}}) ->
+    atomics:get(Progress, Index);
+count(_, _) ->
     0.
 
 -spec run(subject(), [binary()], release(), progress()) -> released.
 run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress) ->
     Target = {Subject, version(Subject), paxos_kv_retry:deadline(Shutdown)},
-    Unsupported = send_chunks(Casts, Target, Progress),
-    _ = Release =:= none orelse apply(paxos_kv_entity_jobs, run, Release),
-    _ = Unsupported =:= [] orelse
-            paxos_kv_entity_report:log(Subject, unordered_casts, length(Unsupported)),
-    send_each(Unsupported, Target, Progress),
+    Store = fun(Left) -> store(Left, Subject, Release, Progress) end,
+    Adopt = fun(Left) -> adopt(Left, Target, Progress) end,
+    Ways =
+        case Release =/= none andalso takes_stored_casts(next_host(Subject), Subject) of
+            true ->
+                [Store, Adopt];
+            false ->
+                [Adopt, Store]
+        end,
+    case pass_on(Casts, Ways) of
+        stored ->
+            release(with_casts(Release));
+        {unsupported, Left} ->
+            released = release(Release),
+            paxos_kv_entity_report:log(Subject, unordered_casts, length(Left)),
+            send_each(Left, Target, Progress),
+            released;
+        _ ->
+            release(Release)
+    end.
+
+takes_stored_casts(none, _) ->
+    true;
+takes_stored_casts(Host, {#{name := Name}, _}) ->
+    case paxos_kv:get(paxos_kv_entity_store:info_key(Name, Host)) of
+        {ok, #{casts := true}} ->
+            true;
+        _ ->
+            false
+    end.
+
+pass_on([_ | _] = Casts, [Way | Others]) ->
+    case Way(Casts) of
+        {left, Left} ->
+            pass_on(Left, Others);
+        Result ->
+            Result
+    end;
+pass_on(Left, _) ->
+    {left, Left}.
+
+release(none) ->
+    released;
+release(Arguments) ->
+    _ = apply(paxos_kv_entity_jobs, run, Arguments),
     released.
 
-%% Returns the casts for a host of release 0.5 or earlier, which cannot adopt them.
+with_casts(none) ->
+    none;
+with_casts([{release, _} | Arguments]) ->
+    [{release, casts} | Arguments].
+
+store(Casts, {#{name := Name}, Id}, Release, Progress) ->
+    Store = fun() -> paxos_kv_entity_stored_casts:store(Name, Id, token(Release), Casts) end,
+    case paxos_kv_gate:run(Store, infinity) of
+        {ok, ok} ->
+            ok = atomics:add(Progress, ?STORED, length(Casts)),
+            ok = atomics:sub(Progress, ?REMAINING, length(Casts)),
+            stored;
+        {ok, {error, indeterminate}} ->
+            {left, []};
+        _ ->
+            {left, Casts}
+    end.
+
+token(none) ->
+    0;
+token([_, _, _, Record, _]) ->
+    paxos_kv_entity_record:token(Record).
+
+adopt(Casts, {Subject, _, _} = Target, Progress) ->
+    case next_host(Subject) of
+        none ->
+            {left, Casts};
+        _ ->
+            send_chunks(Casts, Target, Progress)
+    end.
+
+%% A host of release 0.5 or earlier cannot adopt casts. Those of an indeterminate request are
+%% dropped, because they must not run twice.
 send_chunks([], _, _) ->
-    [];
+    {left, []};
 send_chunks(Casts, Target, Progress) ->
     {Chunk, Rest} = split(Casts, ?CHUNK_SIZE, []),
     case send(adopt, term_to_binary(Chunk), Target) of
         ok ->
-            ok = atomics:sub(Progress, 1, length(Chunk)),
+            ok = atomics:sub(Progress, ?REMAINING, length(Chunk)),
             send_chunks(Rest, Target, Progress);
         {error, bad_request} ->
-            Casts;
+            {unsupported, Casts};
+        {error, indeterminate} ->
+            {left, Rest};
         {error, _} ->
-            []
+            {left, Casts}
     end.
 
 split([Cast | Rest], Room, Chunk) when byte_size(Cast) =< Room; Chunk =:= [] ->
@@ -145,7 +242,7 @@ send_each([], _, _) ->
 send_each([Cast | Rest], Target, Progress) ->
     case send(cast, Cast, Target) of
         ok ->
-            ok = atomics:sub(Progress, 1, 1),
+            ok = atomics:sub(Progress, ?REMAINING, 1),
             send_each(Rest, Target, Progress);
         {error, Reason} when Reason =:= bad_request; Reason =:= unknown_request ->
             send_each(Rest, Target, Progress);

@@ -33,10 +33,12 @@
 -define(SCAN_RATIO, 100).
 %% The hints that count as one millisecond of such a duration. Other jobs read their records.
 -define(HINTS_PER_MS, 10).
+%% The delay before a pass that has found stored casts is repeated, in milliseconds.
+-define(CASTS_INTERVAL, 2000).
 %% The delay after a failed job, in milliseconds.
 -define(RETRY_DELAY, 500).
 
--type activity() :: poll | messages | recent | backlog | pass | repair.
+-type activity() :: poll | messages | recent | backlog | pass | casts | repair.
 %% A partial poll omits the hints that are long overdue. A partial pass skips the entities of other
 %% live hosts, which a full one cannot: the owner in a restored record may not run the entity.
 -type scope() :: full | partial.
@@ -186,9 +188,9 @@ plan_pass(Before, #state{host = Host, members = Members} = S) ->
         max_version(Members) > max_version(Before),
     if
         IsRepaired, Previous =/= [] ->
-            request(pass, full, S);
+            request(casts, full, request(pass, full, S));
         MayHaveOrphans ->
-            request(pass, partial, S);
+            request(casts, full, request(pass, partial, S));
         true ->
             S
     end.
@@ -235,6 +237,8 @@ is_enabled(recent, #state{jobs = Jobs}) ->
     [] =/= [Run || {messages, full, _} = Run <- maps:values(Jobs)];
 is_enabled(pass, #state{kind = #{remember := Remember}} = S) ->
     Remember andalso is_serving(S);
+is_enabled(casts, S) ->
+    is_serving(S);
 is_enabled(repair, #state{host = Host, members = Members}) ->
     {State, _} = paxos_kv_entity_members:index(Members),
     State =/= complete andalso repairer(Members) =:= Host.
@@ -257,6 +261,8 @@ start_job(backlog, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_feeder_jobs, work_off, [Kind, Host]);
 start_job(pass, _, #state{kind = Kind, host = Host}) ->
     paxos_kv_job:start_link(paxos_kv_entity_wakeup, pass, [Kind, Host]);
+start_job(casts, Scope, #state{kind = Kind, host = Host}) ->
+    paxos_kv_job:start_link(paxos_kv_entity_cast_pass, find, [Kind, Host, Scope]);
 start_job(repair, _, #state{kind = #{name := Name, remember := Remember}}) ->
     paxos_kv_job:start_link(paxos_kv_entity_repair, run, [Name, Remember]).
 
@@ -293,6 +299,13 @@ on_result({pass, Scope}, {done, {ok, Hints}}, Duration, #state{kind = #{table :=
     retain_stranded(pass, Hints, S),
     ok = paxos_kv_entity_balancer:restart_by(Table, tasks(Hints, skipped(Scope, S), S)),
     schedule(pass, full, scan_interval(cost(Duration, Hints)), S);
+on_result({casts, _}, {done, {ok, []}}, _, S) ->
+    S;
+on_result({casts, _}, {done, {ok, Ids}}, Duration, #state{kind = Kind} = S) ->
+    #{name := Name, table := Table} = Kind,
+    Tasks = [{{Id, casts}, {paxos_kv_entity_cast_pass, start, [Name, Table, Id]}} || Id <- Ids],
+    ok = paxos_kv_entity_balancer:restart_by(Table, Tasks),
+    schedule(casts, partial, ?CASTS_INTERVAL + cost(Duration, Ids), S);
 on_result({repair, _}, {done, ok}, Duration, S) ->
     schedule(repair, full, scan_interval(Duration), S);
 on_result({repair, _}, {done, {error, refused}}, Duration, #state{kind = #{name := Name}} = S) ->

@@ -8,10 +8,12 @@
 -define(GATE_TIMEOUT, 5000).
 
 %% @doc Writes the outcome of the last instance's alarm, and performs an action of the lifecycle.
--spec run(claim | inspect | {release, idle | wanted} | delete | delete_with_messages,
+-spec run(claim | inspect | {release, idle | wanted | casts} | delete | delete_with_messages,
           paxos_kv_entity_record:mandate(), Id :: binary(),
           paxos_kv_entity_record:claim() | unclaimed, paxos_kv_entity_alarm:unwritten()) ->
-    {ok, paxos_kv_entity_record:claim()} | {owned, pid()} | unclaimed | released | {error, term()}.
+    {ok, paxos_kv_entity_record:claim()} |
+    {ok, paxos_kv_entity_record:claim(), StoredCasts :: [binary()]} |
+    {owned, pid()} | unclaimed | released | {error, term()}.
 run(Action, Mandate, Id, Record, Unwritten) ->
     Run = fun() -> perform(Action, Mandate, Id, paxos_kv_entity_alarm:write(Unwritten, Record)) end,
     case paxos_kv_gate:run(Run, gate_timeout(Action, Unwritten)) of
@@ -29,7 +31,7 @@ gate_timeout(_, _) ->
 perform(claim, Mandate, Id, _) ->
     case paxos_kv_entity_record:claim(Mandate, Id) of
         {ok, Record} ->
-            drop_void_timers(Record, Mandate, Id);
+            with_stored_casts(drop_void_timers(Record, Mandate, Id), Mandate, Id);
         Refusal ->
             Refusal
     end;
@@ -53,6 +55,20 @@ drop_void_timers(Record, Mandate, Id) ->
     Result = paxos_kv_entity_timers:drop_void(Record, Mandate, Id),
     _ = [paxos_kv_entity_record:release(idle, Record) || {error, _} <- [Result]],
     Result.
+
+with_stored_casts({ok, Record} = Claimed, #{kind := Kind, table := Table}, Id) ->
+    IsExpected = paxos_kv_entity_table:take_expected_casts(Table, Id),
+    case IsExpected andalso paxos_kv_entity_stored_casts:take(Kind, Id, Record) of
+        false ->
+            Claimed;
+        {ok, Casts} ->
+            {ok, Record, Casts};
+        {error, Reason} ->
+            ok = paxos_kv_entity_table:expect_casts(Table, Id), % the claim has replaced the mark
+            {error, {stored_casts, Reason}}
+    end;
+with_stored_casts(Refusal, _, _) ->
+    Refusal.
 
 released_unless_failed(ok) ->
     released;

@@ -63,7 +63,7 @@ mark_stale_if_alone(Name) ->
 -spec put_info(paxos_kv_entity_sup:kind(), pid()) -> ok | {error, term()}.
 put_info(#{name := Name, version := Version, remember := Remember} = Kind, Host) ->
     UsesIndex = Remember orelse maps:get(alarms, Kind),
-    Info = maps:from_list([{version, Version}, {index, UsesIndex}, {options, true}
+    Info = maps:from_list([{version, Version}, {index, UsesIndex}, {options, true}, {casts, true}
                            | [{repeatable, true} || #{repeatable := true} <- [Kind]]]),
     case paxos_kv:put(paxos_kv_entity_store:info_key(Name, Host), Info, [{pid, Host}]) of
         {ok, _} ->

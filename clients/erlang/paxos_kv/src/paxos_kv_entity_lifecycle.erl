@@ -63,7 +63,7 @@
     %% stop lets the instance finish its requests, and abort does not.
     stop | abort |
     {release, idle | wanted} | delete | {back_off, Ms :: pos_integer()} |
-    %% Passes the casts to the next host, and then releases the record, if the slot has it.
+    %% Stores the casts or sends them to the next host, and then releases any claimed record.
     {hand_over, {release, idle | wanted} | none} |
     {answer_orders, {ok, ok} | {moved, pid()} | {error, term()}} |
     {report, failed | crashed | stopped | ignored | moved | delete_failed, Reason :: term()} |

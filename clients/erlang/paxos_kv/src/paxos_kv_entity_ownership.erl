@@ -29,8 +29,8 @@
 
 -type event() ::
     %% From a job. interrupted: it has exited without a result, so its action has to be repeated.
-    {claimed, paxos_kv_entity_record:claim()} | {done, paxos_kv_entity_lifecycle:event()} |
-    {interrupted, action()} |
+    {claimed, paxos_kv_entity_record:claim(), StoredCasts :: [binary()]} |
+    {done, paxos_kv_entity_lifecycle:event()} | {interrupted, action()} |
     %% From the holder of the lock.
     locked | {lost, Reason :: term()} |
     none.
@@ -70,7 +70,9 @@ handle(_, O) ->
     {none, O}.
 
 on_result({ok, Record}, O) ->
-    {{claimed, Record}, note_record(Record, O)};
+    on_result({ok, Record, []}, O);
+on_result({ok, Record, Casts}, O) ->
+    {{claimed, Record, Casts}, note_record(Record, O)};
 on_result({error, Reason}, O) ->
     {{done, {refused, {store, Reason}}}, O};
 on_result(Event, O) ->
@@ -104,9 +106,9 @@ start_job(Action, Unwritten, O) ->
     Job = paxos_kv_job:start_link(paxos_kv_entity_jobs, run, job_arguments(Action, Unwritten, O)),
     O#ownership{job = {Job, Action}}.
 
-%% @doc Starts a job that passes casts to the next host before the release.
--spec hand_over([paxos_kv_entity_request:request()], {release, idle | wanted} | none, unwritten(),
-                handover(), ownership()) -> {handover(), ownership()}.
+%% @doc Starts a job that passes on encoded casts before the release.
+-spec hand_over([binary()], {release, idle | wanted} | none, unwritten(), handover(),
+                ownership()) -> {handover(), ownership()}.
 hand_over(Casts, Release, Unwritten, Handover, #ownership{subject = Subject} = O) ->
     Arguments = job_arguments(Release, Unwritten, O),
     {Job, Started} = paxos_kv_entity_handover:start_link(Subject, Casts, Arguments, Handover),

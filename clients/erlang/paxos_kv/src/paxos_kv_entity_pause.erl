@@ -30,16 +30,14 @@
 %% instance at rest is suspended, however long that takes. soon: the rounds are limited. now: only
 %% step 3, once.
 -type demand() :: never | later | at_rest | soon | now.
--type loss() :: {postponed_casts, non_neg_integer()} | {direct_messages, boolean()}.
+-type loss() :: {direct_messages, boolean()}.
 -type tag() :: {pause, reference() | returned}.
 
 -record(pause, {
     server :: pid(),
     loop :: paxos_kv_entity_process:loop(),
     progress :: paxos_kv_entity_progress:progress() | undefined,
-    is_statem :: boolean(),
     is_interruptible :: boolean(),
-    postponed_casts = 0 :: non_neg_integer(),
     has_direct_messages = false :: boolean(),
     %% All times are in monotonic milliseconds. Requests have waited since began_at.
     began_at = none :: integer() | none,
@@ -66,9 +64,8 @@
 
 -spec new(Server :: pid(), paxos_kv_entity_process:traits(), IsInterruptible :: boolean()) ->
     pause().
-new(Server, #{module := Module, loop := Loop} = Traits, IsInterruptible) ->
+new(Server, #{loop := Loop} = Traits, IsInterruptible) ->
     #pause{server = Server, loop = Loop, progress = maps:get(progress, Traits, undefined),
-           is_statem = erlang:function_exported(Module, callback_mode, 0),
            is_interruptible = IsInterruptible}.
 
 -spec advance(demand(), paxos_kv_entity_requests:requests(), pause()) -> pause().
@@ -154,7 +151,6 @@ suspend(IsAtRest, #pause{server = Server} = P) ->
             P#pause{step = complete};
         false ->
             Tag = {pause, make_ref()},
-            _ = [paxos_kv_entity_process:send_system(Server, get_status, Tag) || P#pause.is_statem],
             ok = paxos_kv_entity_process:send_system(Server, suspend, Tag),
             P#pause{step = {suspending, Tag, IsAtRest}}
     end.
@@ -172,21 +168,15 @@ resume(P) ->
 handle({Tag, _}, #pause{timer = Tag, progress = Progress} = P) ->
     _ = Progress =:= undefined orelse paxos_kv_entity_progress:report_return(Progress),
     P#pause{timer = undefined};
-handle({Tag, {status, _, _, [_, _, _, _, Items]}}, #pause{step = {suspending, Tag, _}} = P) ->
-    Casts = [Cast || {data, Data} <- Items, is_list(Data),
-                     {"Postponed", Events} <- Data, is_list(Events),
-                     {cast, Cast} <- Events],
-    P#pause{postponed_casts = length(Casts)};
 handle({Tag, ok}, #pause{step = {suspending, Tag, WasAtRest}} = P) ->
     P#pause{step = {suspended, WasAtRest}};
 handle(_, P) ->
     P.
 
-%% @doc Returns what the suspended instance loses when it stops: the casts that a gen_statem has
-%% postponed, and the messages to its pid.
+%% @doc Returns what the suspended instance loses when it stops: the messages to its pid.
 -spec losses(pause()) -> [loss()].
-losses(#pause{postponed_casts = Casts, has_direct_messages = HasMessages}) ->
-    [{postponed_casts, Casts}, {direct_messages, HasMessages}].
+losses(#pause{has_direct_messages = HasMessages}) ->
+    [{direct_messages, HasMessages}].
 
 %% @doc Whether requests have to wait for the pause.
 -spec is_holding(pause()) -> boolean().

@@ -2,7 +2,8 @@
 %%
 %% A slot gets no report of the callbacks for timers, continuations and direct messages. The count
 %% distinguishes one long callback of those from many short ones. Each event also ends the
-%% sequences of the messages that the last callback has built.
+%% sequences of the messages that the last callback has built, and reaches
+%% paxos_kv_entity_postponed.
 %%
 %% After report_return/1, the slot gets `{{pause, returned}, ok}' at the end of the next callback.
 -module(paxos_kv_entity_progress).
@@ -55,6 +56,7 @@ report_return({_, Atomics}) ->
 on_event({Slot, Atomics} = Progress, Event, _) ->
     ok = atomics:add(Atomics, ?EVENTS, 1),
     ok = paxos_kv_entity_posts:begin_callback(),
+    ok = paxos_kv_entity_postponed:on_event(Event, Slot),
     _ = [Slot ! {{pause, returned}, ok} || paxos_kv_entity_delivery:is_return(Event),
                                            atomics:exchange(Atomics, ?REPORTS_RETURN, 0) =:= 1],
     Progress.

@@ -38,8 +38,8 @@
               alarm/0,
               prefetched/0]).
 
-%% The pid in a host key, and the fencing token of that lock.
--type owner() :: {pid(), pos_integer()}.
+%% The pid in a host key, and the fencing token of that lock, or 0 to mark stored casts.
+-type owner() :: {pid(), non_neg_integer()}.
 %% One host's hold on its key. The kind of a singleton is its key, and it has no optional field.
 -type mandate() :: #{
     kind := atom() | {paxos_kv_singleton, term()},
@@ -136,6 +136,7 @@ take_over({ok, Previous, #record{mandate = #{owner := Owner} = Mandate, meta = M
         {ok, true} ->
             case swap(Owner, Record) of
                 {ok, Claimed} ->
+                    ok = note_stored_casts(Previous, Claimed),
                     {ok, Previous, Claimed};
                 Error ->
                     Error
@@ -147,6 +148,12 @@ take_over({ok, Previous, #record{mandate = #{owner := Owner} = Mandate, meta = M
     end;
 take_over(Error) ->
     Error.
+
+%% No lock has the token 0, so a host that does not know this mark takes it for a former owner.
+note_stored_casts({_, 0}, #record{mandate = #{table := Table}, id = Id}) ->
+    paxos_kv_entity_table:expect_casts(Table, Id);
+note_stored_casts(_, _) ->
+    ok.
 
 redirect(Required, #record{mandate = Mandate, id = Id}) ->
     case [paxos_kv_entity_table:place(Table, Id, Required) || #{table := Table} <- [Mandate]] of
@@ -361,12 +368,15 @@ report_write(Write, _) ->
 
 %% Releases
 
-%% @doc Gives up the record, unless it has another owner already.
--spec release(idle | wanted, claim()) -> ok.
+%% @doc Gives up the record, unless it has another owner already. casts marks that the entity
+%% has stored casts.
+-spec release(idle | wanted | casts, claim()) -> ok.
 release(To, Record) ->
     _ = while_owned(fun(Current) -> release_to(To, Current) end, Record),
     publish(released, Record).
 
+release_to(casts, #record{mandate = #{owner := {Host, _}}, meta = Meta} = Record) ->
+    write({Host, 0}, Meta, Record);
 release_to(wanted, #record{meta = Meta} = Record) ->
     write(wanted, Meta, Record);
 release_to(idle, #record{state = none} = Record) ->

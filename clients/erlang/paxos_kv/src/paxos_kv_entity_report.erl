@@ -183,16 +183,17 @@ log(Subject, deleted_casts, Casts) when Casts > 0 ->
                  [Casts, name(Subject)]);
 log(Subject, lost_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: ~b acknowledged casts to ~ts are lost, "
-                 "because the host has lost its key, or no instance has started for them",
+                 "because the host has lost its key, the cluster is full, "
+                 "or no instance can handle them",
                  [Casts, name(Subject)]);
 log(Subject, uncertain_casts, Casts) ->
     ?LOG_WARNING("paxos_kv: up to ~b acknowledged casts to ~ts are lost, because it has exited "
                  "after its own receive may have taken them; batch with the timeout 0 instead",
                  [Casts, name(Subject)]);
-log(Subject, postponed_casts, Casts) when Casts > 0 ->
-    ?LOG_WARNING("paxos_kv: ~b casts to ~ts are lost, because it stops while it has postponed "
-                 "them; save such casts in its state instead",
-                 [Casts, name(Subject)]);
+log(Subject, undecodable_casts, Casts) when Casts > 0 ->
+    ?LOG_ERROR("paxos_kv: this host cannot decode ~b acknowledged casts to ~ts, so it skips them, "
+               "and keeps them for a host that can; start such a host, or delete the entity",
+               [Casts, name(Subject)]);
 log(Subject, direct_messages, true) ->
     ?LOG_WARNING("paxos_kv: ~ts has to stop, so messages to its pid are lost; "
                  "send them with paxos_kv_entity:cast/3, which survives a move",

@@ -29,6 +29,7 @@
          set_record/4,
          remove_slot/2,
          slot/2,
+         serving_slot/2,
          slots/1,
          sampled_instances/1,
          version/3,
@@ -40,8 +41,10 @@
          take_prefetched/2,
          set_gone/2,
          is_gone/2,
-         add_lost_casts/2,
-         lost_casts/1]).
+         expect_casts/2,
+         expects_casts/2,
+         take_expected_casts/2,
+         add_casts/3]).
 
 -export_type([table/0]).
 
@@ -227,6 +230,16 @@ slot(Table, Id) ->
             none
     end.
 
+%% @doc Returns the slot of an entity if its instance has started.
+-spec serving_slot(table(), binary()) -> pid() | none.
+serving_slot(Table, Id) ->
+    case ets:lookup(Table, Id) of
+        [{_, Slot, Instance, _, _}] when is_pid(Instance) ->
+            Slot;
+        _ ->
+            none
+    end.
+
 -spec slots(table()) -> [{Id :: binary(), Slot :: pid(), Instance :: pid() | undefined}].
 slots(Table) ->
     ets:select(Table, [{{'$1', '$2', '$3', '_', '_'}, [], [{{'$1', '$2', '$3'}}]}]).
@@ -296,11 +309,22 @@ set_gone(Table, Owner) ->
 is_gone(Table, Owner) ->
     ets:member(Table, {gone, Owner}).
 
--spec add_lost_casts(table(), pos_integer()) -> ok.
-add_lost_casts(Table, Casts) ->
-    _ = ets:update_counter(Table, lost_casts, Casts, {lost_casts, 0}),
+%% @doc Makes the next claim of an entity look for stored casts.
+-spec expect_casts(table(), binary()) -> ok.
+expect_casts(Table, Id) ->
+    true = ets:insert(Table, {{expects_casts, Id}}),
     ok.
 
--spec lost_casts(table()) -> non_neg_integer().
-lost_casts(Table) ->
-    ets:update_counter(Table, lost_casts, 0, {lost_casts, 0}).
+-spec expects_casts(table(), binary()) -> boolean().
+expects_casts(Table, Id) ->
+    ets:member(Table, {expects_casts, Id}).
+
+%% @doc Like expects_casts/2, and ends the effect of expect_casts/2.
+-spec take_expected_casts(table(), binary()) -> boolean().
+take_expected_casts(Table, Id) ->
+    expects_casts(Table, Id) andalso ets:delete(Table, {expects_casts, Id}).
+
+%% @doc Adds to the casts that a drain has lost or stored, and returns their total.
+-spec add_casts(table(), lost | stored, non_neg_integer()) -> non_neg_integer().
+add_casts(Table, Outcome, Casts) ->
+    ets:update_counter(Table, {casts, Outcome}, Casts, {{casts, Outcome}, 0}).
