@@ -70,7 +70,7 @@ func drainServesFurtherCall(s *scene) {
 	s.awaitNode(id, s.b)
 }
 
-// No host could adopt a backlog, so only instances may add to it.
+// No host could run a backlog, so only instances may add to it.
 func lastHostAcceptsOwnCast(s *scene) {
 	s.begin(options{}, s.a)
 	id := s.id(s.a)
@@ -168,7 +168,7 @@ func drainEndsOverlappingCalls(s *scene) {
 	require.Equal(s, fmt.Sprintf("{ok,%d}", count), result)
 }
 
-// The casts take longer than a drain, and no host could adopt them.
+// The casts take longer than a drain, and no other host could run them.
 func lastHostFinishesCastsOfFastSender(s *scene) {
 	const casts = 50
 	s.begin(options{shutdown: handoverShutdown}, s.a)

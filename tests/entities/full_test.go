@@ -35,7 +35,7 @@ func TestFullCluster(t *testing.T) {
 			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
 			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
 			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster},
-				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}})
+				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}, {"casts", castsOnFullCluster}})
 		})
 	}
 }

@@ -78,7 +78,7 @@ func TestScenarios(t *testing.T) {
 				commitScenarios))
 			playTogether(t, nodes, slices.Concat(alarmScenarios, wakeScenarios, versionScenarios, admissionScenarios,
 				stuckScenarios, activityScenarios))
-			playTogether(t, nodes, slices.Concat(drainScenarios, keyedScenarios, messageScenarios))
+			playTogether(t, nodes, slices.Concat(drainScenarios, storedCastScenarios, keyedScenarios, messageScenarios))
 			play(t, nodes, failureScenarios)
 		})
 	}

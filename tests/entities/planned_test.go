@@ -2,7 +2,6 @@ package entities
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,7 +15,6 @@ var plannedScenarios = []scenario{
 	{"exit: casts and failing init", castsOutliveFailingInit},
 	{"exit: queued call", queuedCallOutlivesInstance},
 	{"drain: casts and exit", drainWithExitInBacklog},
-	{"drain: lost casts", drainLogsLostCasts},
 	{"drain: other kinds", drainedKindStaysCallable},
 }
 
@@ -133,17 +131,6 @@ func drainWithExitInBacklog(s *scene) {
 	s.a.set(held, id, false)
 	s.awaitNode(id, s.b)
 	s.call(id, "get").returns("{ok,3}")
-}
-
-func drainLogsLostCasts(s *scene) {
-	s.begin(options{shutdown: time.Second}, s.a, s.b)
-	first, second := s.id(s.a), s.id(s.a)
-	s.castBehindHold(first, "add", "add", "add")
-	s.castBehindHold(second, "add", "add")
-	s.drain(s.a)
-	await(s, "the log of the lost casts", true, func() bool { return s.a.hasLoggedLoss(s.kind, 5) })
-	s.a.set(held, first, false)
-	s.a.set(held, second, false)
 }
 
 // A supervisor stops one kind after the other, and the instances of the later ones call the
