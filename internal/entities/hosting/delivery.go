@@ -263,10 +263,10 @@ func (in *Instance) onHandled() {
 	in.wake()
 }
 
-// reject ends a request that the process cannot decode. Only an adopted cast can be such a cast.
+// reject ends a request that the process cannot decode. A cast is kept for another host.
 func (in *Instance) reject(a *attempt, err error) {
 	if a.Op == Cast {
-		in.Logger().Warn("an acknowledged cast is lost, because this host cannot decode it", "err", err)
+		in.setAside(a, err)
 	}
 	in.host.mu.Lock()
 	defer in.host.unlock()

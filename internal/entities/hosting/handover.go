@@ -139,7 +139,7 @@ func (m *mandate) adopt(a *attempt) {
 // held.
 func (e *hostedEntity) inherit(casts []term.Raw) {
 	for _, payload := range casts {
-		a := &attempt{Request: Request{Op: Cast, ID: e.id, Payload: payload}, answered: true}
+		a := &attempt{Request: Request{Op: Cast, ID: e.id, Payload: payload}, answered: true, isInherited: true}
 		if e.instance != nil {
 			e.instance.queueCast(a)
 		} else {

@@ -142,6 +142,8 @@ type attempt struct {
 	respond func(outcome)
 	// isLate is set if a call has waited for more than half of its timeout before its turn.
 	isLate bool
+	// isInherited is set for a cast that another host or mandate has acknowledged.
+	isInherited bool
 	// fault is the reply to a cast that this host's actor could not handle, or nil.
 	fault *outcome
 	// reached, for dueAlarm, is a time that the quorum has reached, in Unix milliseconds.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
 	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
-	"github.com/paxoskv/paxoskv/term"
 )
 
 // failedCallLogInterval is the minimum time between two log lines for failed calls of one method.
@@ -58,7 +57,7 @@ func (t *typedInstance) handle(a *attempt) gen.ServerStatus {
 	if a.Op.isAlarm() {
 		return t.handleAlarm(a, t.callAlarm)
 	}
-	if err := term.Valid(a.Payload); err != nil {
+	if err := t.host.checkPayload(a); err != nil {
 		t.reject(a, err)
 		return gen.ServerStatusOK
 	}
