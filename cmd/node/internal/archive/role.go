@@ -16,8 +16,11 @@ type Role uint8
 const (
 	Ordinary Role = iota
 	EntityRecord
+	// Message is work that a restore could repeat: a pending or a rejected message, or stored casts.
 	Message
 	Receipt
+	// TimerIndex lists a message as a timer. It cannot be rebuilt, and has no effect on its own.
+	TimerIndex
 	// Derived is a key of an index of entities, or RestoredKey. Backups and restores omit it.
 	Derived
 )
@@ -38,29 +41,42 @@ func RoleOf(key term.Raw) Role {
 	switch {
 	case entitykey.IsRecordKey(key):
 		return EntityRecord
-	case entitykey.IsMessageKey(key):
+	case entitykey.IsMessageKey(key), entitykey.IsRejectedKey(key), entitykey.IsChunkKey(key):
 		return Message
 	case entitykey.IsReceiptKey(key):
 		return Receipt
+	case entitykey.IsTimerKey(key):
+		return TimerIndex
 	case entitykey.IsDerived(key) || bytes.Equal(key, RestoredKey):
 		return Derived
 	}
 	return Ordinary
 }
 
-// EntityRoles are the roles of the keys that one transaction of an entity writes.
-var EntityRoles = []Role{EntityRecord, Message, Receipt}
+// EntityRoles are the roles of the keys of entities that must fit each other.
+var EntityRoles = []Role{EntityRecord, Message, Receipt, TimerIndex}
 
-// Prefix returns the prefix of all keys with one of the EntityRoles.
-func (r Role) Prefix() etf.Term {
-	prefixOfKind := map[Role]func(etf.Term) etf.Term{
-		EntityRecord: entitykey.RecordsOf, Message: entitykey.MessagesOf, Receipt: entitykey.ReceiptsOf,
-	}[r]
-	return prefixOfKind(nil).(etf.Tuple)[:1]
+// prefixesOfKind has the functions that return the prefixes of a kind's keys with each of the
+// EntityRoles.
+var prefixesOfKind = map[Role][]func(etf.Term) etf.Term{
+	EntityRecord: {entitykey.RecordsOf},
+	Message:      {entitykey.MessagesOf, entitykey.RejectedOf, entitykey.CastsOf},
+	Receipt:      {entitykey.ReceiptsOf},
+	TimerIndex:   {entitykey.TimersOfKind},
+}
+
+// PrefixesOf returns the prefixes of all keys with some of the EntityRoles.
+func PrefixesOf(roles ...Role) (prefixes []any) {
+	for _, role := range roles {
+		for _, ofKind := range prefixesOfKind[role] {
+			prefixes = append(prefixes, ofKind(nil).(etf.Tuple)[:1])
+		}
+	}
+	return prefixes
 }
 
 func (r Role) String() string {
-	return [...]string{"key", "record", "message", "receipt", "derived key"}[r]
+	return [...]string{"key", "record", "message", "receipt", "timer index", "derived key"}[r]
 }
 
 // RoleCounts has a number of keys for each Role.
@@ -75,7 +91,9 @@ func (c *RoleCounts) Add(p *Part) error {
 }
 
 // EntityKeys returns the number of keys that have one of the EntityRoles.
-func (c RoleCounts) EntityKeys() int { return c[EntityRecord] + c[Message] + c[Receipt] }
+func (c RoleCounts) EntityKeys() int {
+	return c[EntityRecord] + c[Message] + c[Receipt] + c[TimerIndex]
+}
 
 // HasEntityKeys reports whether a key has one of the EntityRoles.
 func (c RoleCounts) HasEntityKeys() bool { return c.EntityKeys() > 0 }

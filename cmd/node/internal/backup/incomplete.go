@@ -47,13 +47,13 @@ func (b *backupWriter) prefixGap() string {
 // noteSplitEntities records that the prefix splits the transactions of entities in the current
 // bucket. That is harmless for an application without messages and keyed calls.
 func (b *backupWriter) noteSplitEntities(ctx context.Context, from source, saved archive.RoleCounts) (err error) {
-	isOmitted := func(role archive.Role) bool { return !b.prefix.Selects(role.Prefix()) }
-	if !saved.HasEntityKeys() || !slices.ContainsFunc(archive.EntityRoles, isOmitted) {
+	isOmitted := func(prefix any) bool { return !b.prefix.Selects(prefix) }
+	if !saved.HasEntityKeys() || !slices.ContainsFunc(archive.PrefixesOf(archive.EntityRoles...), isOmitted) {
 		return nil
 	}
 	b.splitsEntities = saved.HasMessagesOrReceipts()
 	if !b.splitsEntities {
-		b.splitsEntities, err = from.hasKeyWith(ctx, archive.Message.Prefix(), archive.Receipt.Prefix())
+		b.splitsEntities, err = from.hasKeyWith(ctx, archive.PrefixesOf(archive.Message, archive.Receipt)...)
 	}
 	return err
 }

@@ -132,7 +132,7 @@ func (r *restorer) checkWhole(ctx context.Context) (err error) {
 		return nil
 	}
 	if !usesMessages {
-		usesMessages, err = r.cluster.HasKeyWith(ctx, archive.Message.Prefix(), archive.Receipt.Prefix())
+		usesMessages, err = r.cluster.HasKeyWith(ctx, archive.PrefixesOf(archive.Message, archive.Receipt)...)
 	}
 	if usesMessages {
 		return r.refuseUnlessForced(cause)

@@ -109,12 +109,8 @@ func (r *restorer) findStored(ctx context.Context, role archive.Role) (*storedKe
 // eachInCluster passes the cluster's keys with a role to visit, with those of the backup. It reads
 // the latter only for the first key, so a new cluster costs no memory.
 func (r *restorer) eachInCluster(ctx context.Context, role archive.Role, visit func(request.Entry, *archive.KeySet) error) error {
-	prefix, err := remote.NewPrefix(role.Prefix())
-	if err != nil {
-		return err
-	}
 	var saved *archive.KeySet
-	return r.cluster.ListPrefix(ctx, prefix, role == archive.EntityRecord, func(page []request.Entry) (err error) {
+	visitPage := func(page []request.Entry) (err error) {
 		if saved == nil && len(page) > 0 {
 			r.messages.hadKeys = true
 			saved, err = r.file.KeysOf(r.messages.parts, role)
@@ -123,5 +119,15 @@ func (r *restorer) eachInCluster(ctx context.Context, role archive.Role, visit f
 			err = visit(page[i], saved)
 		}
 		return err
-	})
+	}
+	for _, start := range archive.PrefixesOf(role) {
+		prefix, err := remote.NewPrefix(start)
+		if err == nil {
+			err = r.cluster.ListPrefix(ctx, prefix, role == archive.EntityRecord, visitPage)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
