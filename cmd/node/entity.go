@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ergo-services/ergo/etf"
@@ -31,19 +32,24 @@ starts nothing. The states are:
 Without ID it lists the hosts of KIND, which are serving or draining, and without KIND those of all kinds. A table also
 has the singletons. The other uses are:
 
-  paxoskv entity --failing          list the failing alarms and messages with their errors, also for KIND or KIND ID
+  paxoskv entity --failing          list the failing alarms, and the failing and rejected messages, also for KIND or KIND ID
   paxoskv entity KIND --retry       run the failing alarms and messages now, or with ID those of one entity
+  paxoskv entity --rejected         list only the rejected messages, with their requests and reasons, also for KIND or KIND ID
   paxoskv entity --singletons       list the singletons and their nodes, or with a name only that one
   paxoskv entity KIND ID --show     print the saved state, its version, the alarm and its error, without starting the entity
-  paxoskv entity KIND ID --delete   stop the entity, and delete its state and its alarm
+  paxoskv entity KIND ID --delete   stop the entity, and delete its state, its alarm and its timers
   paxoskv entity KIND --list        list the entities that have a saved state, with their versions and alarms
   paxoskv entity KIND --reindex     make a host rebuild the index of alarms and remembered entities
   paxoskv entity KIND --messages    list the pending messages to the kind, or with ID those to one entity
-  paxoskv entity TICKET --drop      delete a pending message, so that it has no effect and its followers run
+  paxoskv entity TICKET --retry     run a failing or rejected message now
+  paxoskv entity TICKET --drop      delete a pending or rejected message, so that it has no effect and its followers run
+
+A rejected message is kept for 30 days, and runs again only if you retry it. To retry or drop all those of a kind or an
+entity, add --retry or --drop to KIND [ID] --rejected.
 
 A delete waits for the entity's acknowledged casts. With --force, it kills a callback that has run for the kind's
-shutdown time, and drops those casts. Pending messages and timers stay, and start the entity again, unless you add
---drop-messages.
+shutdown time, and drops those casts. It drops the timers that the entity has posted to itself. Other pending messages
+stay, and start the entity again, unless you add --drop-messages.
 
 A KIND that has no host and no stored data is an error.
 
@@ -70,6 +76,7 @@ type entityArgs struct {
 	id                   string
 	hasKind, hasID       bool
 	ticket               entitykey.Ticket
+	hasTicket            bool
 	force, dropsMessages bool
 }
 
@@ -79,15 +86,15 @@ func (args entityArgs) scope() remote.Scope {
 
 // entityActions are flags and not subcommands, because a kind may have any name.
 var entityActions = []entityAction{
-	{"failing", "[KIND] [ID]", "list the failing alarms and messages, with their errors", (*remoteCommand).listFailing},
-	{"retry", "KIND [ID]", "run the failing alarms and messages of the kind or the entity now", (*remoteCommand).retryFailing},
+	{"failing", "[KIND] [ID]", "list the failing alarms, and the failing and rejected messages", (*remoteCommand).listFailing},
+	{"retry", "KIND [ID]", "run the failing alarms and messages of the kind or the entity now, or the message with a ticket", (*remoteCommand).retryFailing},
 	{"singletons", "[NAME]", "list the singletons and their nodes", (*remoteCommand).listSingletons},
 	{"show", "KIND ID", "print the saved state, version and alarm of the entity", (*remoteCommand).showEntity},
-	{"delete", "KIND ID", "stop the entity, and delete its state and alarm", (*remoteCommand).deleteEntity},
+	{"delete", "KIND ID", "stop the entity, and delete its state, alarm and timers", (*remoteCommand).deleteEntity},
 	{"list", "KIND", "list the entities of the kind that have a saved state", (*remoteCommand).listEntities},
 	{"reindex", "KIND", "rebuild the kind's index of alarms and remembered entities", (*remoteCommand).reindexKind},
 	{"messages", "KIND [ID]", "list the pending messages to the kind or the entity", (*remoteCommand).listMessages},
-	{"drop", "TICKET", "delete the pending message whose ticket is the argument", (*remoteCommand).dropMessage},
+	{"drop", "TICKET", "delete the pending or rejected message whose ticket is the argument", (*remoteCommand).dropMessage},
 }
 
 func entityCommand(s *session) *cobra.Command {
@@ -98,8 +105,9 @@ func entityCommand(s *session) *cobra.Command {
 	for _, action := range entityActions {
 		c.Flags().Bool(action.flag, false, action.usage)
 	}
+	c.Flags().Bool("rejected", false, "list the rejected messages, or with --retry or --drop, retry or drop them")
 	c.Flags().Bool("force", false, "with --delete, kill a long callback even if acknowledged casts are lost")
-	c.Flags().Bool("drop-messages", false, "with --delete, also delete the entity's pending messages and timers")
+	c.Flags().Bool("drop-messages", false, "with --delete, also delete the pending messages of other senders")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		action, err := selectEntityAction(c, len(args))
 		if err != nil {
@@ -143,11 +151,19 @@ func selectEntityAction(c *cobra.Command, arguments int) (selected *entityAction
 		case !isSet:
 		case selected != nil:
 			return nil, fmt.Errorf("%w: give only one of --%s and --%s", config.ErrUsage, selected.flag, action.flag)
-		case !action.accepts(arguments):
-			return nil, fmt.Errorf("%w: wrong number of arguments; expected: entity %s --%s", config.ErrUsage, action.arguments, action.flag)
 		default:
 			selected = &action
 		}
+	}
+	if isSet, _ := c.Flags().GetBool("rejected"); isSet {
+		i := slices.IndexFunc(rejectedActions, func(a entityAction) bool { return selected == nil || a.flag == selected.flag })
+		if i < 0 {
+			return nil, fmt.Errorf("%w: --rejected applies only to --retry and --drop", config.ErrUsage)
+		}
+		selected = &rejectedActions[i]
+	}
+	if selected != nil && !selected.accepts(arguments) {
+		return nil, fmt.Errorf("%w: wrong number of arguments; expected: entity %s --%s", config.ErrUsage, selected.arguments, selected.flag)
 	}
 	return selected, nil
 }
@@ -157,6 +173,12 @@ func parseEntityArgs(action *entityAction, args []string) (parsed entityArgs, er
 	if action != nil && action.arguments == "TICKET" {
 		parsed.ticket, err = parseTicket(args[0])
 		return parsed, err
+	}
+	if action != nil && action.flag == "retry" && len(args) == 1 {
+		if parsed.ticket, err = parseTicket(args[0]); err == nil {
+			parsed.hasTicket = true
+			return parsed, nil
+		}
 	}
 	parsed.hasKind, parsed.hasID = len(args) > 0, len(args) > 1
 	if parsed.hasKind {

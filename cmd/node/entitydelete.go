@@ -42,7 +42,7 @@ func (a *remoteCommand) notePendingMessages(ctx context.Context, args entityArgs
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	tickets, err := a.TicketsToDeleted(ctx, args.kind, args.id)
-	found := fmt.Sprintf("the entity has pending messages or timers (%d)", len(tickets))
+	found := fmt.Sprintf("the entity has pending messages that a delete keeps (%d)", len(tickets))
 	if err != nil {
 		found = "the entity's messages could not be listed in time, so some may be pending"
 	} else if len(tickets) == 0 {

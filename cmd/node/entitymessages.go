@@ -52,9 +52,7 @@ func messageCells(stored remote.StoredMessage, now time.Time) []any {
 		lastError = err.Error()
 	} else {
 		method, failures, follows = methodCell(m.Request), m.Failures, followsCell(&m)
-		if decoded, err := term.Decode(m.Request); err == nil {
-			content = termCell{decoded}
-		}
+		content = requestCell(m.Request)
 		if m.Failures > 0 {
 			nextAttempt, lastError = timeCell(m.RetryAt), status.OneLine(m.Error)
 		}
@@ -95,7 +93,7 @@ func parseTicket(arg string) (entitykey.Ticket, error) {
 	}
 	ticket, isTicket := entitykey.ParseTicket(text)
 	if !isTicket {
-		return ticket, fmt.Errorf("%w: %s is not a ticket: copy one from \"%s entity KIND --messages\"", config.ErrUsage, quote(arg), progname.Name)
+		return ticket, fmt.Errorf("%w: %s is not a ticket: copy one from \"%s entity KIND --messages\", or drop all rejected messages of a kind with --rejected", config.ErrUsage, quote(arg), progname.Name)
 	}
 	return ticket, nil
 }
@@ -105,7 +103,7 @@ func (a *remoteCommand) dropMessage(ctx context.Context, args entityArgs) error 
 	err := a.DropMessage(ctx, t)
 	switch reason := request.ReasonOf(err); {
 	case reason == "not_found":
-		return notFound("no such message: it was handled, canceled or dropped; \"" + progname.Name + " entity KIND --messages\" lists the pending ones")
+		return notFound("no such message: it was handled, canceled or dropped; \"" + progname.Name + " entity KIND --messages\" lists the pending ones, and --rejected the rejected ones")
 	case reason == "indeterminate":
 		return indeterminate("the outcome is unknown: the message may have been dropped or handled, or may still be; check it with --messages")
 	case err != nil:

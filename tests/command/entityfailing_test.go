@@ -79,7 +79,7 @@ func TestEntityCommandListsFailingWorkOfAllKinds(t *testing.T) {
 	t.Run("without a host", func(t *testing.T) {
 		require.Regexp(t, `alarm +- +not_run +the kind has no serving host`, run(1, "updates", "explained", "--retry"))
 		require.Regexp(t, `not_run +invalid value`, run(1, "orders", "bob", "--retry"))
-		require.Contains(t, run(3, "orders", "ann", "--delete"), "pending messages or timers (2)")
+		require.Contains(t, run(3, "orders", "ann", "--delete"), "pending messages that a delete keeps (2)")
 		require.Contains(t, run(0, "orders", "ann", "--delete", "--drop-messages", "-o", "json"), `"dropped_messages":2`)
 		require.Contains(t, run(3, "orders", "ann", "--delete", "--drop-messages"), "no such entity")
 		require.Contains(t, run(0, "orders", "--messages"), foreign.String())

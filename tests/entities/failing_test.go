@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
+	"github.com/paxoskv/paxoskv/term"
+	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/beam"
 	"github.com/paxoskv/paxoskv/tests/support/cluster"
 	"github.com/paxoskv/paxoskv/tests/support/erlclient"
@@ -122,6 +124,7 @@ func TestCommandExplainsAndEndsStuckWork(t *testing.T) {
 				"alarm start":   retriedAlarm(initFails, "failed to start: "),
 				"alarm not due": retryFiresNoEarlyAlarm,
 				"message":       retriedMessage,
+				"rejected":      retriedRejectedMessage,
 				"delete":        deleteWithMessages,
 				"singleton":     listedSingleton,
 			} {
@@ -192,6 +195,32 @@ func retriedMessage(o operator) {
 	require.Equal(o, "ok", o.onlyRow(0, "--retry").Result)
 	o.awaitMessages(timer)
 	o.requireNotes(id, "first second")
+}
+
+// The receiver rejects the message again after the first retry. Then it gets another request.
+func retriedRejectedMessage(o operator) {
+	o.begin(ledgers, o.a)
+	id := o.id(o.a)
+	m := entitykey.Message{Ticket: o.newTicket(id, after(0))}
+	o.putMessage(m, action{Note: "first", Rejects: true})
+	o.awaitMessages()
+	rejected := o.onlyRow(0, id, "--failing")
+	require.Equal(o, row{ID: id, Type: "rejected", Ticket: m.String(), Error: "declined", Failures: 1,
+		FailedOn: o.a.name(), FailedAt: rejected.FailedAt}, rejected)
+	require.Empty(o, o.rows(0, "--retry"))
+
+	again := o.onlyRow(1, "--rejected", "--retry")
+	require.Equal(o, []string{"rejected", "declined"}, []string{again.Result, again.Error})
+	require.Equal(o, 2, o.runs(o.a, id, "first"))
+
+	var err error
+	m.Request, err = term.ParseStrictRaw(o.text(action{Note: "second"}))
+	require.NoError(o, err)
+	_, err = o.store.Set(apptest.Context(o), m.RejectedKey(), m.Value())
+	require.NoError(o, err)
+	require.Equal(o, "ok", o.onlyRow(0, id, "--rejected", "--retry").Result)
+	o.requireNotes(id, "second")
+	require.Empty(o, o.rows(0, "--failing"))
 }
 
 // Each message posts the next one at once, so no command could drop them one by one.

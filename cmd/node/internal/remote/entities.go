@@ -88,9 +88,10 @@ func (c *Cluster) HasEntities(ctx context.Context, kind etf.Atom) (bool, error) 
 	return c.HasKeyWith(ctx, entitykey.RecordsOf(kind))
 }
 
-// HasKind reports whether a kind has a host, an index, a record, a message or a receipt.
+// HasKind reports whether a kind has a host, an index, a record, a message, a receipt or a cast.
 func (c *Cluster) HasKind(ctx context.Context, kind etf.Atom) (bool, error) {
-	return c.HasKeyWith(ctx, entitykey.HostsOf(kind), entitykey.RecordsOf(kind), entitykey.MessagesOf(kind), entitykey.ReceiptsOf(kind))
+	return c.HasKeyWith(ctx, entitykey.HostsOf(kind), entitykey.RecordsOf(kind), entitykey.MessagesOf(kind), entitykey.ReceiptsOf(kind),
+		entitykey.RejectedOf(kind), entitykey.CastsOf(kind))
 }
 
 // KnownKinds returns the sorted kinds that have a host or an index. Finding the others would

@@ -25,8 +25,9 @@ const (
 	maxDeleteRounds = 10
 )
 
-// DeleteEntityAndMessages is DeleteEntity that also drops the entity's messages, and returns how
-// many were pending at first. Its reason is not_found only if there were none either.
+// DeleteEntityAndMessages is DeleteEntity that also drops the messages of other senders, and
+// returns how many messages and timers were pending at first. Its reason is not_found only if there
+// were none either.
 //
 // It drops those that remain after the delete itself: if the kind has no host or one of release
 // 0.6, or if they have just arrived. They may have started the entity, so it then deletes it again.
@@ -61,8 +62,8 @@ func (c *Cluster) isAbsent(ctx context.Context, kind etf.Atom, id string) bool {
 	return err == nil && e.State == EntityAbsent
 }
 
-// DeleteEntity stops an entity, and deletes its state and its alarm. Its reason is not_found if the
-// entity has no record. c.Timeout applies to each step.
+// DeleteEntity stops an entity, and deletes its state, its alarm and its timers. Its reason is
+// not_found if the entity has no record. c.Timeout applies to each step.
 //
 // Only a host can stop an instance. If none accepts the request, DeleteEntity deletes the record
 // itself, unless that has a live owner.
@@ -83,7 +84,8 @@ func (c *Cluster) DeleteEntity(ctx context.Context, kind etf.Atom, id string, op
 			return &request.Failure{Reason: "refused",
 				Text: fmt.Sprintf("the entity was not deleted, because it runs on %s and no host has stopped it: %v", e.Record.Owner.Pid.Node, err)}
 		}
-		if err := c.deleteRecord(ctx, e); !isConflict(err) {
+		err = c.deleteWithWork(ctx, kind, id, options, func() error { return c.deleteRecord(ctx, e) })
+		if !isConflict(err) {
 			return err
 		}
 	}
@@ -95,10 +97,7 @@ func (c *Cluster) deleteLostEntity(ctx context.Context, kind etf.Atom, id string
 	if err := c.deleteThroughHost(ctx, Entity{Kind: kind, ID: id}, options); err == nil || isUnknown(err) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	_, err := c.Delete(ctx, entitykey.RecordKey(kind, id), nil)
-	return err
+	return c.deleteWithWork(ctx, kind, id, options, func() error { return c.deleteKey(ctx, entitykey.RecordKey(kind, id)) })
 }
 
 // deleteThroughHost tries the serving hosts until one deletes the entity, or may have. Any host

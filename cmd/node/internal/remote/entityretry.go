@@ -31,10 +31,11 @@ type RetryResult string
 
 // The results.
 const (
-	RetryOK      RetryResult = "ok"      // It no longer fails.
-	RetryFailed  RetryResult = "failed"  // It has failed again.
-	RetryPending RetryResult = "pending" // Its attempt has not ended in time.
-	RetryNotRun  RetryResult = "not_run" // No host has begun an attempt.
+	RetryOK       RetryResult = "ok"       // It no longer fails.
+	RetryFailed   RetryResult = "failed"   // It has failed again.
+	RetryRejected RetryResult = "rejected" // Its receiver has rejected it.
+	RetryPending  RetryResult = "pending"  // Its attempt has not ended in time.
+	RetryNotRun   RetryResult = "not_run"  // No host has begun an attempt.
 )
 
 // Retried is a Failing after its retry.
@@ -52,13 +53,17 @@ type retrier struct {
 	now   func() time.Time
 }
 
-// Retry ends the backoff of the failing alarms and messages of a kind or an entity, and passes
-// their results to yield, one at a time. c.Timeout applies to each step. The hosts still check all
-// other conditions, so nothing runs before its time or its predecessors.
-func (c *Cluster) Retry(ctx context.Context, s Scope, yield func(Retried) error) error {
+// Listing passes some work of one kind to yield, in the order of ListFailing.
+type Listing func(yield func(Failing) error) error
+
+// Retry ends the backoff of failing alarms and messages, makes rejected messages pending again, and
+// passes their results to yield, one at a time. c.Timeout applies to each step. The hosts still
+// check all other conditions, so nothing runs before its time or its predecessors.
+func (c *Cluster) Retry(ctx context.Context, list Listing, yield func(Retried) error) error {
 	var ids []string
 	byID := make(map[string][]Failing)
-	err := c.ListFailing(ctx, s, func(f Failing) error {
+	err := list(func(f Failing) error {
+		f.isReadable, f.Request = f.Request != nil, nil // the requests of a backlog may not fit in memory
 		if byID[f.ID] == nil {
 			ids = append(ids, f.ID)
 		}
@@ -69,7 +74,7 @@ func (c *Cluster) Retry(ctx context.Context, s Scope, yield func(Retried) error)
 		return err
 	}
 	r := retrier{Cluster: c}
-	r.hosts, err = c.servingHosts(ctx, s.Kind)
+	r.hosts, err = c.servingHosts(ctx, byID[ids[0]][0].Kind)
 	if err != nil {
 		return err
 	}
@@ -201,9 +206,18 @@ func (r retrier) retryMessages(ctx context.Context, messages []Failing) (results
 	var due []Failing
 	var positions []byte
 	for _, f := range messages {
-		if f.NextAttempt == 0 {
+		if !f.isReadable {
 			results = append(results, Retried{f, RetryNotRun, f.Error + "; drop the message"})
 			continue
+		}
+		if f.IsRejected {
+			if err := r.reinstate(ctx, *f.Ticket); errors.Is(err, errNotRejected) {
+				results = append(results, Retried{f, RetryNotRun, err.Error()})
+				continue
+			} else if err != nil {
+				return results, err
+			}
+			f.IsRejected = false
 		}
 		if err := r.endBackoff(ctx, &f); err != nil {
 			return results, err
@@ -273,11 +287,22 @@ func (r retrier) awaitMessage(ctx context.Context, f Failing, deadline time.Time
 		case err != nil:
 			return Retried{}, err
 		case m == nil:
-			return Retried{f, RetryOK, ""}, nil
+			return r.resultOfEnded(ctx, f)
 		case m.RetryAt != f.NextAttempt:
 			return Retried{f, RetryFailed, m.Error}, nil
 		case !pause(ctx, deadline):
 			return pending(f), ctx.Err()
 		}
 	}
+}
+
+// resultOfEnded returns the result of a message that is not pending. The commit that ends a
+// rejected one has created its other key.
+func (r retrier) resultOfEnded(ctx context.Context, f Failing) (Retried, error) {
+	stored, err := r.readStored(ctx, rejectedMessages, *f.Ticket)
+	if err != nil {
+		return Retried{f, RetryOK, ""}, ignoreAbsence(err)
+	}
+	f.IsRejected = true
+	return Retried{f, RetryRejected, rejectedMessage(stored).Error}, nil
 }

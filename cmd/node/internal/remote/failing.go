@@ -29,16 +29,22 @@ type Scope struct {
 	HasKind, HasID bool
 }
 
-// Failing is an alarm or a message whose last attempt has failed, or a message that cannot be read.
+// Failing is an alarm or a message whose last attempt has failed, or a message that is rejected or
+// cannot be read.
 type Failing struct {
 	Kind etf.Atom
 	ID   string
 	entitykey.Failure
-	// NextAttempt is in Unix milliseconds. It is 0 for a message that cannot be read.
+	// NextAttempt is in Unix milliseconds. It is 0 for a message that is rejected or cannot be read.
 	NextAttempt int64
 	// Ticket is nil for an alarm. Method is the atom with which the request of a message begins.
 	Ticket *entitykey.Ticket
 	Method string
+	// Request is nil for an alarm, and for a message that cannot be read.
+	Request    term.Raw
+	IsRejected bool
+	// isReadable replaces Request during a retry.
+	isReadable bool
 	// alarm is zero for a message.
 	alarm entitykey.Alarm
 }
@@ -81,7 +87,21 @@ func (c *Cluster) ListFailing(ctx context.Context, s Scope, yield func(Failing) 
 	if _, hasLost := errors.AsType[*LostKeysError](err); err != nil && !hasLost {
 		return err
 	}
-	return errors.Join(c.listMessagesWithValues(ctx, messages, yieldMessages), err)
+	return errors.Join(c.listMessagesWithValues(ctx, pendingMessages, messages, yieldMessages), err)
+}
+
+// FindFailing returns a message that is failing or rejected. Its reason is not_found for any other.
+func (c *Cluster) FindFailing(ctx context.Context, t entitykey.Ticket) (Failing, error) {
+	stored, err := c.readStored(ctx, pendingMessages, t)
+	if request.ReasonOf(err) == "not_found" {
+		stored, err = c.readStored(ctx, rejectedMessages, t)
+		return rejectedMessage(stored), err
+	}
+	f, isFailing := failingMessage(stored)
+	if err == nil && !isFailing {
+		err = request.Failed("not_found")
+	}
+	return f, err
 }
 
 func failingMessage(stored StoredMessage) (_ Failing, isFailing bool) {
@@ -91,7 +111,7 @@ func failingMessage(stored StoredMessage) (_ Failing, isFailing bool) {
 		f.Error = err.Error()
 		return f, true
 	}
-	f.Failure, f.NextAttempt, f.Method = m.LastFailure(), m.RetryAt, MethodOf(m.Request)
+	f.Failure, f.NextAttempt, f.Method, f.Request = m.LastFailure(), m.RetryAt, MethodOf(m.Request), m.Request
 	return f, m.Failures > 0
 }
 
