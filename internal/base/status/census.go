@@ -15,8 +15,10 @@ type Census struct {
 	Buckets []Group `etf:"buckets" json:"buckets"`
 	// Prefixes groups by bucket and first path segment, so it reveals parts of keys.
 	Prefixes []Group `etf:"prefixes" json:"prefixes"`
-	// Kinds has the records of entities, the messages to them, and their receipts.
+	// Kinds has the records of entities, the messages and casts to them, and their receipts.
 	Kinds []Group `etf:"kinds" json:"kinds"`
+	// Rejected is the part of Kinds that rejected messages have. The doctor reports it.
+	Rejected []Group `etf:"rejected" json:"-"`
 }
 
 // Group is the number of some keys, and their size as it counts toward the limit stored.

@@ -14,7 +14,7 @@ import (
 const maxSegmentBytes = 128
 
 // usage groups the keys of a census.
-type usage struct{ buckets, prefixes, kinds tally }
+type usage struct{ buckets, prefixes, kinds, rejected tally }
 
 // add counts a key, which is a canonical term.
 func (u *usage) add(bucketName string, key term.Raw, size int64) {
@@ -24,17 +24,22 @@ func (u *usage) add(bucketName string, key term.Raw, size int64) {
 	if bucketName == bucket.DefaultBucket && rest != nil && belongsToEntity(key) {
 		kind, _ := cutAtom(rest) // a singleton has none
 		u.kinds.add(groupID{name: string(kind)}, size)
+		if entitykey.IsRejectedKey(key) {
+			u.rejected.add(groupID{name: string(kind)}, size)
+		}
 	}
 }
 
-// belongsToEntity reports whether a key is that of a record, a message or a receipt. Each has the
-// kind as its second element.
+// belongsToEntity reports whether a key is that of a record, a message, a receipt, a timer or stored
+// casts. Each has the kind as its second element.
 func belongsToEntity(key term.Raw) bool {
-	return entitykey.IsRecordKey(key) || entitykey.IsMessageKey(key) || entitykey.IsReceiptKey(key)
+	return entitykey.IsRecordKey(key) || entitykey.IsMessageKey(key) || entitykey.IsReceiptKey(key) ||
+		entitykey.IsRejectedKey(key) || entitykey.IsTimerKey(key) || entitykey.IsChunkKey(key)
 }
 
 func (u *usage) result() status.Census {
-	return status.Census{Counted: true, Buckets: u.buckets.largest(), Prefixes: u.prefixes.largest(), Kinds: u.kinds.largest()}
+	return status.Census{Counted: true, Buckets: u.buckets.largest(), Prefixes: u.prefixes.largest(), Kinds: u.kinds.largest(),
+		Rejected: u.rejected.largest()}
 }
 
 // firstSegment returns "app/" for the text app/mode, "{user}" for the tuple {user, 42}, and "" for

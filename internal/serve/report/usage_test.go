@@ -87,3 +87,10 @@ func TestCensusIsRepeatedSoonOnlyInASmallStoreThatHasChanged(t *testing.T) {
 		require.False(t, small.isOutdated(0), "an idle node")
 	})
 }
+
+func TestRejectedMessagesAreCountedByKind(t *testing.T) {
+	ticket := entitykey.Ticket{Kind: "carts", ID: "ann"}
+	got := usageOf(t, bucket.DefaultBucket, ticket.Key(), ticket.RejectedKey(), ticket.TimerKey(), entitykey.Chunk{}.Key(ticket.Kind))
+	require.Equal(t, []status.Group{{Name: "carts", Keys: 4, Bytes: 40}}, got.Kinds)
+	require.Equal(t, []status.Group{{Name: "carts", Keys: 1, Bytes: 10}}, got.Rejected)
+}
