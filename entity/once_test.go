@@ -78,7 +78,7 @@ func TestKeyIsRefusedAfterItsTime(t *testing.T) {
 	t.Parallel()
 	r := startRepeating(t, false)
 	call := func(until time.Time) (string, error) {
-		return r.play.OnceAs(r.ctx, r.Node(0), "a", r.register(appendText("a")), entity.Key{ID: "key", Until: until})
+		return r.play.OnceAs(r.ctx, r.Node(0), "a", r.registerAs("key", appendText("a")), entity.Key{ID: "key", Until: until})
 	}
 	_, err := call(time.Now().Add(-time.Second))
 	require.ErrorIs(t, err, entity.ErrExpired, "a call has run after its time")
@@ -188,7 +188,7 @@ func TestCommitOutlastsTheTimeoutOfItsCall(t *testing.T) {
 		handler, key := newGate(t), entity.Key{ID: "key", Retention: time.Hour}
 		ctx, cancel := context.WithCancel(r.ctx)
 		abandoned := inBackground(func() (string, error) {
-			return r.play.OnceAs(ctx, r.Node(0), "a", r.register(onFirstRun(handler.pass, appendText("a"))), key)
+			return r.play.OnceAs(ctx, r.Node(0), "a", r.registerAs(key.ID, onFirstRun(handler.pass, appendText("a"))), key)
 		})
 		handler.awaitEntered(t)
 		cancel()

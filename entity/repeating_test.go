@@ -27,6 +27,8 @@ type repeating struct {
 	play    entity.Method[int64, string]
 	scripts sync.Map
 	count   atomic.Int64
+	// requests has the request of each key of a call.
+	requests sync.Map
 }
 
 func startRepeating(t *testing.T, batch bool) *repeating {
@@ -68,6 +70,13 @@ func (r *repeating) register(s script) int64 {
 	return number
 }
 
+// registerAs is register for a keyed call. A repetition has the same request, with the new script.
+func (r *repeating) registerAs(key string, s script) int64 {
+	number, _ := r.requests.LoadOrStore(key, r.count.Add(1))
+	r.scripts.Store(number, s)
+	return number.(int64)
+}
+
 // do runs a script as a plain call, and returns the text of the entity.
 func (r *repeating) do(id string, s script) string {
 	r.t.Helper()
@@ -80,7 +89,7 @@ func (r *repeating) text(id string) string { return r.do(id, appendText("")) }
 
 // onceAs runs a script in the entity a, with a key that is retained for an hour.
 func (r *repeating) onceAs(key string, s script) (string, error) {
-	return r.play.OnceAs(r.ctx, r.Node(0), "a", r.register(s), entity.Key{ID: key, Retention: time.Hour})
+	return r.play.OnceAs(r.ctx, r.Node(0), "a", r.registerAs(key, s), entity.Key{ID: key, Retention: time.Hour})
 }
 
 // inBackground starts a call.

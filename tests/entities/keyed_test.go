@@ -2,11 +2,13 @@ package entities
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/stretchr/testify/require"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
@@ -60,7 +62,7 @@ func repeatedKeyReturnsSavedReply(s *scene) {
 	repeat := func(notes string) {
 		s.Helper()
 		for _, call := range first {
-			s.once(id, call.key, action{Note: "repeated"}).returns(call.result)
+			s.once(id, call.key, call.action).returns(call.result)
 		}
 		s.requireNotes(id, notes)
 	}
@@ -73,7 +75,9 @@ func repeatedKeyReturnsSavedReply(s *scene) {
 	repeat("first second moved")
 	s.do(opDelete, id).returns("ok")
 	repeat("")
-	require.Zero(s, s.runs(s.a, id, "repeated")+s.runs(s.b, id, "repeated"))
+	for _, call := range first {
+		require.Equal(s, 1, s.runs(s.a, id, call.action.Note)+s.runs(s.b, id, call.action.Note), call.action.Note)
+	}
 	s.once(s.id(s.a), first[1].key, action{Note: "other"}).returns(noted(1))
 }
 
@@ -82,9 +86,10 @@ func receiptOutlivesDeleteInHandler(s *scene) {
 	s.begin(ledgers, s.a, s.b)
 	id, heir, key := s.id(s.a), s.id(s.b), keyOf("k")
 	s.act(id, action{Note: "first"}).returns(noted(1))
-	s.once(id, key, action{Note: "last", Deletes: true, Posts: []post{s.to(heir, "farewell")}}).returns(noted(2))
+	last := action{Note: "last", Deletes: true, Posts: []post{s.to(heir, "farewell")}}
+	s.once(id, key, last).returns(noted(2))
 	s.awaitRecord(id, "none")
-	s.once(id, key, action{Note: "repeated"}).returns(noted(2))
+	s.once(id, key, last).returns(noted(2))
 	s.awaitNotes(heir, "farewell")
 	s.requireNotes(id, "")
 }
@@ -122,7 +127,7 @@ func keyExpires(s *scene) {
 		passed := entity.Key{ID: valid.ID, Until: time.Now().Add(-time.Hour)}
 		s.once(id, passed, action{Note: "late"}).returns(expired)
 		s.once(id, valid, action{Note: "first"}).returns(noted(1))
-		s.once(id, passed, action{Note: "late"}).returns(noted(1))
+		s.once(id, passed, action{Note: "first"}).returns(noted(1))
 		require.Zero(s, s.runs(home, id, "late"))
 
 		e, err := s.store.Get(apptest.Context(s), entitykey.ReceiptKey(etf.Atom(s.kind), id, valid.ID))
@@ -144,7 +149,7 @@ func keyExpiresInQueue(s *scene) {
 	s.awaitPasses(s.a, held, label(id, "slow"), 1)
 	until := time.UnixMilli(after(soon))
 	late := s.once(id, entity.Key{ID: "new", Until: until}, action{Note: "late"})
-	repeated := s.once(id, entity.Key{ID: "done", Until: until}, action{Note: "late"})
+	repeated := s.once(id, entity.Key{ID: "done", Until: until}, action{Note: "first"})
 	s.awaitMessagePoll(s.a, until.UnixMilli()+100) // the margin is for a host's estimate of the time
 	s.a.set(held, label(id, "slow"), false)
 	slow.returns(noted(2))
@@ -195,12 +200,13 @@ func receiptLastsForRetention(s *scene) {
 		r.key, r.timeout = call.key, call.timeout
 		s.send(s.caller, r).returns(noted(i + 1))
 		receipts := s.receipts()
-		require.Len(s, receipts, 1)
+		require.Len(s, receipts, 1+min(len(call.key.ID), 1), "only the caller's key has a fingerprint")
+		slices.SortFunc(receipts, func(a, b paxoskv.Entry) int { return a.Ties.Until.Compare(b.Ties.Until) })
 		const tolerance = 10 * time.Second // of an estimated time
 		chosenAt := receipts[0].Ties.Until.Add(-call.lasts - receiptMargin)
 		require.WithinRange(s, chosenAt, began.Add(-tolerance), time.Now().Add(tolerance))
 	}
-	s.once(id, retained, action{Note: "repeated"}).returns(noted(3))
+	s.once(id, retained, action{Note: "first"}).returns(noted(3))
 }
 
 // The caller repeats a call three times, because the request itself may cause the crash.

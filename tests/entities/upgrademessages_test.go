@@ -62,13 +62,18 @@ func (u *upgrade) keepReceiptsAndMessages(replaceA, replaceB func() driver) {
 	u.end()
 }
 
+// leftCalls has the keyed calls of a leftWork, by their results.
+var leftCalls = map[string]action{
+	noted(1): {Note: "first"}, declined: {Note: "rejected", Rejects: true}, noDatabase: {Note: "failed"},
+}
+
 // leftWork is what old hosts have stored: receipts, messages that fail, their followers and timers.
 type leftWork struct {
 	// called has the receipts. The sender has posted to the receiver, to a follower on the other
 	// host, and to sleeper. The canceler has a distant timer.
 	called, sender, receiver, follower, sleeper, canceler string
-	// results has those of the keyed calls.
-	results map[entity.Key]string
+	// keys has that of the keyed call with each result.
+	keys    map[string]entity.Key
 	distant entitykey.Ticket
 }
 
@@ -76,18 +81,16 @@ type leftWork struct {
 // until a new one runs them.
 func (s *scene) leaveWork(home, other driver) leftWork {
 	w := leftWork{called: s.id(home), sender: s.id(home), receiver: s.id(home), follower: s.id(other),
-		sleeper: s.id(home), canceler: s.id(home), results: make(map[entity.Key]string)}
+		sleeper: s.id(home), canceler: s.id(home), keys: make(map[string]entity.Key)}
 	for _, d := range []driver{home, other} {
 		d.set(handlerFails, label(w.called, "failed"), true)
 		d.set(handlerFails, label(w.receiver, "first"), true)
 		d.set(handlerFails, label(w.sleeper, "timer"), true)
 	}
-	for result, a := range map[string]action{
-		noted(1): {Note: "first"}, declined: {Note: "rejected", Rejects: true}, noDatabase: {Note: "failed"},
-	} {
+	for result, a := range leftCalls {
 		key := keyOf(a.Note)
 		s.once(w.called, key, a).returns(result)
-		w.results[key] = result
+		w.keys[result] = key
 	}
 	s.post(w.sender, s.to(w.receiver, "first"), s.to(w.receiver, "second"),
 		s.to(w.follower, "follower").following(), s.to(w.sleeper, "timer").at(after(soon)))
@@ -101,8 +104,8 @@ func (s *scene) leaveWork(home, other driver) leftWork {
 // return the receipts, and cancel the distant timer by its stored ticket.
 func (w leftWork) requireFinished(s *scene) {
 	s.Helper()
-	for key, result := range w.results {
-		s.once(w.called, key, action{Note: "repeated"}).returns(result)
+	for result, key := range w.keys {
+		s.once(w.called, key, leftCalls[result]).returns(result)
 	}
 	s.requireNotes(w.called, "first")
 
