@@ -104,6 +104,9 @@ func (b *backupWriter) saveBuckets(ctx context.Context, from source, all map[str
 func (b *backupWriter) saveBucket(ctx context.Context, from source, name string) error {
 	b.bucket = name
 	saved, err := from.saveKeys(ctx)
+	if err == nil {
+		err = b.saveCasts(ctx, from, saved)
+	}
 	if err != nil {
 		return err
 	}

@@ -19,12 +19,15 @@ type references struct {
 	// versions has the saved versions of each Config, by its encoded name.
 	versions map[string][]int64
 	targets  tieTargets
+	// casts has the encoded keys of stored casts, which are saved last.
+	casts map[string]bool
 	// roles counts the saved keys.
 	roles archive.RoleCounts
 }
 
 func (b *backupWriter) newReferences() *references {
-	return &references{versions: make(map[string][]int64), targets: tieTargets{prefix: b.prefix, seen: make(map[string]bool)}}
+	return &references{versions: make(map[string][]int64), casts: make(map[string]bool),
+		targets: tieTargets{prefix: b.prefix, seen: make(map[string]bool)}}
 }
 
 // saveKeys writes the selected keys of the current bucket.
@@ -129,7 +132,7 @@ func (b *clusterBackup) listDuringPause(ctx context.Context, save func([]request
 	})
 }
 
-// admit reports whether an entry belongs in the backup, and if so records its references.
+// admit reports whether to save a listed entry, and records its references.
 func (b *backupWriter) admit(e request.Entry, saved *references) bool {
 	role := b.roleOf(e.Key)
 	if role == archive.Derived {
@@ -137,6 +140,9 @@ func (b *backupWriter) admit(e request.Entry, saved *references) bool {
 		return false
 	}
 	saved.roles[role]++
+	if role == archive.Message && saved.deferCasts(e.Key) {
+		return false
+	}
 	saved.targets.add(e)
 	if config, number := archive.Version(e.Key); number > 0 && !slices.ContainsFunc(e.Ties, request.Option.IsTie) {
 		encoded, _ := term.Key(config) // it is part of a valid key
