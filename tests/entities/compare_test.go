@@ -46,6 +46,8 @@ func reusedKeyIsRefused(s *scene) {
 		}
 		plain(first).returns(noted(1))
 		plain(other).returns(keyReused)
+		withOption := fmt.Sprintf(`{once,<<%q>>,%s,#{compare => true}}`, id, s.text(first))
+		require.Regexp(s, `^{error,{bad_request,.*option compare`, s.send(through, s.request(opPlainCall, through.name(), withOption)).result())
 	}
 	s.requireNotes(id, "first")
 }
