@@ -19,7 +19,7 @@ const messageFunctions = `
 	Raised = fun(Fun) -> try Fun() catch error:Reason -> Reason end end,
 	Attempt = fun(Kind, Id, Request) ->
 		Key = #{key => <<"k">>, until => Far, retention => 0},
-		case paxos_kv_entity_route:once(self(), Kind, Id, Request, Key, 60000) of
+		case paxos_kv_entity_route:request(self(), Kind, once, Id, Request, Key, 60000) of
 			{error, Reason, _Cause} -> {error, Reason};
 			Result -> Result
 		end
