@@ -142,7 +142,8 @@ func (h *Host) onMessageRejected(t entitykey.Ticket, cause string) {
 	}
 }
 
-// mayLackRoom reports whether the cluster may refuse a save that grows the data. It takes the mutex.
+// mayLackRoom reports whether the cluster may refuse a save that grows the data. It takes the
+// mutex.
 func (h *Host) mayLackRoom() bool {
 	h.mu.Lock()
 	defer h.unlock()
