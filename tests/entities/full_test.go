@@ -33,9 +33,11 @@ func TestFullCluster(t *testing.T) {
 			parts.Long(t)
 			t.Parallel()
 			s := startStoreWith(t, t.TempDir(), paxoskv.Limits{Stored: apptest.Quota, Cache: 1})
-			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1)}
+			nodes := scene{store: s.Store(0), cluster: s.Cluster, caller: assigned.caller(t, s, "caller", 0), a: assigned.host(t, s, "a", 1),
+				b: assigned.caller(t, s, "b", 2)}
 			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster},
-				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}, {"casts", castsOnFullCluster}})
+				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}, {"casts", castsOnFullCluster},
+				{"adoption", adoptionOnFullCluster}})
 		})
 	}
 }

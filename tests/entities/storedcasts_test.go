@@ -130,6 +130,19 @@ func castsOnFullCluster(s *scene) {
 	await(s, "the log of the lost casts", true, func() bool { return s.a.hasLoggedLoss(s.kind, 2) })
 }
 
+// The cluster refuses the casts, so the next host adopts them.
+func adoptionOnFullCluster(s *scene) {
+	s.begin(options{shutdown: shortShutdown}, s.a, s.b)
+	id := s.id(s.a)
+	s.call(id, "add").returns("{ok,1}")
+	defer s.a.set(held, id, false)
+	s.castBehindHold(id, numbered(2, 4)...)
+	defer s.fillQuota()()
+	s.drain(s.a)
+	s.awaitPasses(s.b, inInit, id, 1)
+	s.call(id, "get").returns("{ok,4}")
+}
+
 func TestCastsSurviveStopOfAllNodes(t *testing.T) {
 	parts.Long(t)
 	t.Parallel()
