@@ -140,7 +140,7 @@ func messagesOnFullCluster(s *scene) {
 	s.awaitPasses(s.a, held, label("grows", "second"), 1)
 	free := s.fillQuota()
 
-	s.once("sender", key, action{Note: "repeated"}).returns(noted(1))
+	s.once("sender", key, action{Note: "first"}).returns(noted(1))
 	s.once("sender", entity.Key{}, action{Note: "keyed"}).returns(full)
 	s.act("sender", action{Note: "plain", Posts: []post{s.to("sender", "unsent")}}).returns(full)
 	s.a.set(held, label("grows", "second"), false)
