@@ -2,6 +2,7 @@ package discover
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -59,11 +60,21 @@ type follower struct {
 	lastError string
 }
 
+// discoverSafely returns a panic of d as an error, because it would stop the program and its store.
+func discoverSafely(ctx context.Context, d Discoverer) (_ []Node, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("the discoverer has panicked: %v", r)
+		}
+	}()
+	return d.Discover(ctx)
+}
+
 // poll calls Discover once, adds and drops nodes accordingly, and reports whether anything changed.
 func (f *follower) poll(ctx context.Context, d Discoverer) (changed bool) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	nodes, err := d.Discover(ctx)
+	nodes, err := discoverSafely(ctx, d)
 	f.logResult(err)
 	there := make(map[string]bool)
 	for _, n := range nodes {
