@@ -16,10 +16,13 @@ import (
 // node must run the default bucket.
 //
 // instance is called for each start. Its fencing token is higher than that of every earlier
-// instance. If the instance exits, the child exits with the same reason. The supervisor's strategy
-// then decides whether this node stands by again, and any node that does may start the next
-// instance. If the instance fails to start, this node logs that and stands by again after a
-// backoff, so that other nodes can try.
+// instance. If the instance crashes or fails to start, this node logs that and lets other nodes
+// try. It stands by again after 0.1 s, doubling to 5 s, and the supervisor sees no exit. The doctor
+// reports a singleton that keeps failing.
+//
+// If the instance exits with the reason "normal" or "shutdown", the child exits with that reason.
+// The supervisor's strategy then decides whether this node stands by again, and any node that does
+// may start the next instance.
 //
 // A singleton is an entity without an id, so its instance can keep state with entity.Load and
 // entity.Save.

@@ -169,7 +169,7 @@ func TestSingletonRunsOnlyWithQuorum(t *testing.T) {
 	expect.Eventually(t, "another node takes over", func() bool { return c.Node(1).ProcessByName("solo") != nil })
 }
 
-func TestSingletonExitsWithReasonOfInstance(t *testing.T) {
+func TestSingletonExitsWithFinishedInstance(t *testing.T) {
 	leaks.Check(t, func() {
 		t.Run("cluster", func(t *testing.T) {
 			var failures atomic.Int64
@@ -198,8 +198,8 @@ func TestSingletonExitsWithReasonOfInstance(t *testing.T) {
 				children, err := keeper.Children()
 				return err == nil && len(children) == 1 && children[0] == instance.Self()
 			})
-			require.NoError(t, observer.Send(instance.Self(), "done"))
-			require.Equal(t, "done", reason())
+			require.NoError(t, observer.Send(instance.Self(), "shutdown"))
+			require.Equal(t, "shutdown", reason())
 		})
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 	"github.com/ergo-services/ergo/lib"
+
+	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 )
 
 // behavior wraps that of an instance, to work around ergo. ergo does not report when Terminate has
@@ -57,6 +59,7 @@ func (b *behavior) ProcessInit(p gen.Process, args ...etf.Term) (state gen.Proce
 	b.instance.tree.SetRoot(p)
 	state, b.initErr = b.inner.ProcessInit(&selfView{Process: p, behavior: b.inner, instance: b.instance}, args...)
 	if b.initErr != nil && !errors.Is(b.initErr, ErrIgnore) {
+		_ = b.initErr.Error() // it may panic, as for a nil pointer, and later callers do not recover
 		b.instance.logError(startFailedMessage, b.initErr)
 	}
 	return state, nil
@@ -68,6 +71,8 @@ func (b *behavior) ProcessLoop(state gen.ProcessState, started chan<- bool) (rea
 		b.reason = reason
 		if r := recover(); r != nil {
 			reason, b.reason = "panic", b.instance.logPanic(failedMessage, r).Error()
+		} else if text := b.instance.panicText.Load(); text != nil && reason == errPanic.Error() {
+			b.reason = *text
 		}
 		b.instance.collectDescendants()
 		h.mu.Lock()
@@ -113,8 +118,11 @@ func (p *selfView) Behavior() gen.ProcessBehavior {
 	if p.Process.Behavior() == nil {
 		return nil
 	}
-	if callbacks, ok := p.behavior.(gen.ServerBehavior); ok && !p.isLogging.Load() && isCalledByServerInit() {
+	if callbacks, ok := p.behavior.(gen.ServerBehavior); ok && !p.isLogging.Load() && ergoext.IsCalledByServerInit() {
 		p.isLogging.Store(true)
+		if p.instance.host.singleton { // the server of an entity does that itself
+			callbacks = ergoext.StopOnce(callbacks)
+		}
 		return loggingServer{callbacks, p.instance}
 	}
 	return p.behavior

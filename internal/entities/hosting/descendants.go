@@ -16,7 +16,9 @@ func (p *selfView) Spawn(name string, o gen.ProcessOptions, b gen.ProcessBehavio
 	if !in.hasSpawned.Swap(true) {
 		context.AfterFunc(in.ctx, in.tree.KillDescendants)
 	}
-	return in.tree.Spawn(name, o, b, args...)
+	child, err := in.tree.Spawn(name, o, b, args...)
+	ergoext.FreeNameAfter(err, p.Process, name)
+	return child, err
 }
 
 // collectDescendants precedes the exit of the instance: see ergoext.Tree.Collect.

@@ -3,9 +3,7 @@ package hosting
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"runtime/debug"
-	"strings"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
@@ -52,12 +50,6 @@ func (in *Instance) logFailure(message string, attributes ...any) {
 type loggingServer struct {
 	gen.ServerBehavior
 	instance *Instance
-}
-
-// isCalledByServerInit reports whether gen.Server.ProcessInit has called the caller.
-func isCalledByServerInit() bool {
-	pc, _, _, _ := runtime.Caller(2)
-	return strings.HasSuffix(runtime.FuncForPC(pc).Name(), "/gen.(*Server).ProcessInit")
 }
 
 func (s loggingServer) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.Term) (_ etf.Term, status gen.ServerStatus) {

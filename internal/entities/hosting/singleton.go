@@ -10,25 +10,28 @@ import (
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/lifecycle"
 )
 
-// runSingleton runs one instance each time this node has the lock. It returns the exit reason of an
-// instance that has exited by itself. After a failed start it backs off without the lock, so that
-// other nodes can try.
+// runSingleton runs one instance each time this node has the lock. After a crash or a failed start
+// it backs off without the lock, so that other nodes can try. It returns the exit reason of an
+// instance that has finished, or nil after the drain.
 func (h *Host) runSingleton() error {
 	var delay time.Duration
 	for {
 		m, err := h.acquire(etf.Tuple{h.self, h.self})
 		if err != nil {
-			return h.unlessDraining(err)
+			return nil // the drain has begun
 		}
 		cause, reason := m.serveSingleton()
+		ran := time.Since(m.began)
 		m.close()
-		switch cause {
-		case lifecycle.Exited, lifecycle.Crashed:
+		switch {
+		case cause == lifecycle.Exited, cause == lifecycle.Crashed && reason == errShutdown.Error():
 			return errors.New(reason)
-		case lifecycle.KeyLost:
+		case cause == lifecycle.Crashed, cause == lifecycle.StartFailed:
+			h.recordFailure(cause == lifecycle.Crashed, reason, ran)
+		case cause == lifecycle.KeyLost:
 			delay = 0
 		}
-		delay = lifecycle.NextDelay(delay, cause, 0)
+		delay = lifecycle.NextDelay(delay, cause, ran)
 		if !sleep.Jittered(h.active, delay) {
 			return nil
 		}
@@ -46,6 +49,7 @@ func (m *mandate) serveSingleton() (cause lifecycle.Event, reason string) {
 	e := m.newHostedEntity("")
 	e.step(lifecycle.Requested)
 	h.unlock()
+	go e.recordSlowStart()
 	select {
 	case <-e.removed:
 		return e.machine.Cause(), e.reason
