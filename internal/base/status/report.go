@@ -163,6 +163,8 @@ type Report struct {
 	// MoreSingletons is the number that did not fit.
 	Singletons     []Singleton `etf:"singletons" json:"singletons,omitempty"`
 	MoreSingletons int         `etf:"more_singletons" json:"more_singletons,omitempty"`
+	// FailingSingletons lists the first singletons that keep failing, by name. It is as old as Keys.
+	FailingSingletons []FailingSingleton `etf:"failing_singletons" json:"failing_singletons,omitempty"`
 	// Counting reports that a census is running, which will update Keys.
 	Counting bool `etf:"counting" json:"counting,omitempty"`
 	// Fills is the usage of each queue or other bounded resource.
@@ -228,6 +230,15 @@ type EntityHost struct {
 type Singleton struct {
 	Name string `etf:"name" json:"name"`
 	Node string `etf:"node" json:"node"`
+}
+
+// FailingSingleton is a singleton with at least PersistentFailures recent failures.
+type FailingSingleton struct {
+	Name string `etf:"name" json:"name"`
+	// HasCrashed reports that one of them was a crash, and not a failed start.
+	HasCrashed bool `etf:"has_crashed" json:"has_crashed"`
+	// Last has their number, and describes the last one. It has no ID.
+	Last WorkItem `etf:"last" json:"last"`
 }
 
 // Number is a named integer: a setting or a count.

@@ -45,7 +45,8 @@ func (f Facts) EntityReport() (best *status.Report) {
 
 // censusRank rates the census in a member's report.
 func censusRank(r *status.Report) (rank int) {
-	inOrderOfImportance := []bool{r.Quorum && r.Voting, r.Usage.Counted, !hasOldCensus(r), r.DescribesWork, !r.LacksData()}
+	inOrderOfImportance := []bool{r.Quorum && r.Voting, r.Usage.Counted, !hasOldCensus(r), r.DescribesWork, !r.LacksData(),
+		len(r.FailingSingletons) > 0} // a member of release 0.7 reports none
 	for _, holds := range inOrderOfImportance {
 		rank *= 2
 		if holds {

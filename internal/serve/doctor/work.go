@@ -38,13 +38,15 @@ const (
 	Omitted Problem = "omitted"
 )
 
-// WorkFinding is a problem with the alarms or messages of a kind. Its text has no count or age,
-// because a screen reader announces every change of a finding on the status page.
+// WorkFinding is a problem with the alarms or messages of a kind, or with a singleton. Its text has
+// no count or age, because a screen reader announces every change of a finding on the status page.
 type WorkFinding struct {
 	Finding
 	Problem Problem `json:"problem"`
 	Kind    string  `json:"kind"`
-	// Count is the number of alarms, messages or findings with the problem.
+	// Singleton replaces Kind in a finding about a singleton.
+	Singleton string `json:"singleton,omitempty"`
+	// Count is the number of alarms, messages, failures or findings with the problem.
 	Count int64 `json:"count"`
 	// Age is the milliseconds since the oldest of them became due; 0 if none is known to be due.
 	Age     int64           `json:"age"`
@@ -57,7 +59,9 @@ func (w WorkFinding) String() string {
 	if w.Age > 0 {
 		figures += ", the oldest due for " + formatAge(time.Duration(w.Age)*time.Millisecond)
 	}
-	if w.Example.Failures > 0 {
+	if w.Singleton != "" {
+		figures = plural(int(w.Count), "recent failure") + lastNode(w.Example)
+	} else if w.Example.Failures > 0 {
 		figures = plural(int(w.Example.Failures), "failure") + lastNode(w.Example) + "; " + figures
 	}
 	return fmt.Sprintf("%s: %s (%s). %s.", w.Level, w.Text, figures, w.Advice)
@@ -70,8 +74,8 @@ func lastNode(item status.WorkItem) string {
 	return ", the last on " + status.OneLine(item.Node)
 }
 
-// DiagnoseWork returns the kinds without a host, then the work that keeps failing, and then the
-// overdue work. It returns nothing without a quorum, whose absence stops all work.
+// DiagnoseWork returns the failing singletons, the kinds without a host, the work that keeps failing,
+// and then the overdue work. It returns nothing without a quorum, whose absence stops all work.
 func DiagnoseWork(f Facts) []WorkFinding {
 	r := f.EntityReport()
 	if r == nil || !r.Quorum || !r.Voting {
@@ -91,6 +95,7 @@ func DiagnoseWork(f Facts) []WorkFinding {
 			}
 		}
 	}
+	found = append(checkSingletons(r), found...)
 	if omitted := len(found) - maxWorkFindings; omitted > 0 {
 		w := newWorkFinding(Omitted, "", "more findings about entities are omitted", "Resolve the others first")
 		w.Count = int64(omitted)

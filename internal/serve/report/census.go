@@ -66,6 +66,8 @@ type censusResult struct {
 	// singletons are the first locks of singletons, and moreSingletons is the number of the others.
 	singletons     singletonLocks
 	moreSingletons int
+	// failingSingletons are the first singletons that keep failing.
+	failingSingletons []status.FailingSingleton
 	// messages and alarms describe the pending work of entities. It was still pending at validAt,
 	// in Unix milliseconds.
 	messages, alarms backlogs
@@ -157,6 +159,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	keys, tied, sessions := make(map[string]int64), make(map[string]int64), make(map[string]int64)
 	var hosts hostKeys
 	var singletons singletonKeys
+	var failures failureKeys
 	var hints hintCount
 	var stored usage
 	messages := newMessageCount(startedAt.UnixMilli(), earlier)
@@ -176,6 +179,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 		if name == bucket.DefaultBucket && slices.ContainsFunc(ties, hasNode) { // unlike a record, a host key is a lock
 			hosts.add(key)
 			singletons.add(key)
+			failures.add(key, ties)
 		} else if name == bucket.DefaultBucket {
 			encoded := bucket.TermOf(key)
 			hints.add(encoded)
@@ -200,6 +204,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	})
 	countedMessages, countedAlarms := finishCount(messages.finish, s), finishCount(alarms.finish, s)
 	locks, moreLocks := singletons.first()
+	failing := failures.failing(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.running)
@@ -207,7 +212,7 @@ func (c *census) run(s *bucket.Store, mark acceptorMark, earlier waits) {
 	c.result.usage = stored.result()
 	c.result.keys, c.result.tied, c.result.sessions = sortedNumbers(keys), sortedNumbers(tied), sortedNumbers(sessions)
 	c.result.hosts, c.result.moreHosts = hosts.first()
-	c.result.singletons, c.result.moreSingletons = locks, moreLocks
+	c.result.singletons, c.result.moreSingletons, c.result.failingSingletons = locks, moreLocks, failing
 	c.result.unhosted, c.result.messages, c.result.alarms = hints.unhosted(hosts), countedMessages, countedAlarms
 	syncs := s.Driver.Stats.SyncTime.Read()
 	if recent := syncs.Since(c.syncs); recent.Total() > 0 {

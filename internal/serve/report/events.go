@@ -30,15 +30,16 @@ type keyChange struct {
 
 // describers has the function for each tag. It returns an empty subject for a malformed key.
 var describers = map[etf.Atom]func(keyChange) (subject string, event []Part){
-	"paxos_kv_entity":          describeRecord,
-	"paxos_kv_entity_due":      describeHint,
-	"paxos_kv_entity_mail":     describeMessage,
-	"paxos_kv_entity_receipt":  describeReceipt,
-	"paxos_kv_entity_host":     describeHosting,
-	"paxos_kv_entity_restored": describeRestore,
-	coord.SingletonModule:      describeSingleton,
-	namesTag:                   describeName,
-	registrationTag:            describeRegistration,
+	"paxos_kv_entity":            describeRecord,
+	"paxos_kv_entity_due":        describeHint,
+	"paxos_kv_entity_mail":       describeMessage,
+	"paxos_kv_entity_receipt":    describeReceipt,
+	"paxos_kv_entity_host":       describeHosting,
+	"paxos_kv_entity_restored":   describeRestore,
+	coord.SingletonModule:        describeSingleton,
+	"paxos_kv_singleton_failure": describeSingletonFailure,
+	namesTag:                     describeName,
+	registrationTag:              describeRegistration,
 }
 
 // The tags of names, which unlike the others are in every bucket.

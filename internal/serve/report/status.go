@@ -58,7 +58,7 @@ func Of(s *bucket.Store) status.Report {
 		r.Keys, r.Tied, r.Sessions, r.Usage = c.keys, c.tied, c.sessions, c.usage
 		r.EntityHosts, r.MoreEntityHosts = c.hosts.current(s), c.moreHosts
 		r.Unhosted, r.Backlogs, r.Alarms = c.unhosted, c.messages.at(c.validAt), c.alarms.at(c.validAt)
-		r.Singletons, r.MoreSingletons = c.singletons.current(s), c.moreSingletons
+		r.Singletons, r.MoreSingletons, r.FailingSingletons = c.singletons.current(s), c.moreSingletons, c.failingSingletons
 		r.DescribesWork, r.Counting = true, c.isCounting
 	}
 	bucket.Shared[unhostedLog](s).update(r.Unhosted, time.Now(), s.Driver.Logger())

@@ -83,7 +83,7 @@ func statusBody(r status.Report) status.Report {
 	r.Budgets, r.Sessions, r.UnknownBuckets, r.Unhosted, r.Backlogs = nil, nil, nil, nil, nil
 	r.Scrubs, r.Damage = status.Scrubs{}, status.Damage{}
 	r.DescribesWork, r.Alarms, r.Counting = false, nil, false
-	r.Singletons, r.MoreSingletons, r.Replacement = nil, 0, status.Replacement{}
+	r.Singletons, r.MoreSingletons, r.FailingSingletons, r.Replacement = nil, 0, nil, status.Replacement{}
 	r.VacatesSeats, r.Seats = false, slices.Clone(r.Seats)
 	for i := range r.Seats {
 		r.Seats[i].Vacated = false // its incarnation is 0
