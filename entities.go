@@ -38,8 +38,8 @@ type EntityKind interface {
 // cannot read a Version. Handlers may run before Start returns, so they use the store through
 // [Default].
 //
-// A supervisor restarts the host of a kind, and stops the store after more than ten restarts within
-// ten seconds. [Store.Close] hands the entities over to other nodes.
+// A host that crashes restarts after a backoff, and never stops the store. [Store.Close] hands the
+// entities over to other nodes.
 //
 // Start returns ErrRefused for a nil, invalid or repeated kind, and for one whose name belongs to a
 // bucket or another process.
@@ -143,7 +143,11 @@ func (hosts entityHosts) start(ctx context.Context, on *bucket.Store) error {
 		hosting.MarkSupervised(on, host.Name)
 	}
 	for _, host := range hosts {
-		if _, err := on.Node().Spawn("", gen.ProcessOptions{}, actors.Host(host)); err != nil {
+		supervisor, err := actors.Host(host)
+		if err == nil {
+			_, err = on.Node().Spawn("", gen.ProcessOptions{}, supervisor)
+		}
+		if err != nil {
 			return fmt.Errorf("cannot host the kind %q: %w", host.Name, err)
 		}
 	}

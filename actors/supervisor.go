@@ -191,7 +191,7 @@ func (r *run) handleNext() (reason string) {
 			return x.Reason
 		}
 	case <-r.p.Context().Done():
-		return r.killReason()
+		return killReason(r.p)
 	case <-r.exited:
 		return r.restartChildren()
 	case <-storeEnded:
@@ -199,34 +199,44 @@ func (r *run) handleNext() (reason string) {
 	case <-r.storeMade:
 		return r.followStore()
 	case d := <-from.Direct:
-		r.serveDirect(d)
+		serveDirect(r.p, r.running, d)
 	case m := <-from.Mailbox:
 		return ergoext.ServeSupervisor(r.p, strategy, func() []gen.Process { return r.running }, m.Message)
 	}
 	return ""
 }
 
-// killReason returns the exit reason after the supervisor's context was canceled. A parent that
-// shuts down sends an exit signal and cancels the context right after it.
-func (r *run) killReason() string {
-	for signals := r.p.ProcessChannels().GracefulExit; len(signals) > 0; {
-		if x := <-signals; x.From == r.p.Self() {
+// killReason returns the exit reason after the context of the supervisor p was canceled. A parent
+// that shuts down sends an exit signal and cancels the context right after it.
+func killReason(p gen.Process) string {
+	for signals := p.ProcessChannels().GracefulExit; len(signals) > 0; {
+		if x := <-signals; x.From == p.Self() {
 			return x.Reason
 		}
 	}
 	return "kill"
 }
 
-func (r *run) serveDirect(d gen.ProcessDirectMessage) {
+// serveDirect implements gen.Process.Children for the supervisor p.
+func serveDirect(p gen.Process, children []gen.Process, d gen.ProcessDirectMessage) {
 	var pids []etf.Pid
 	err := lib.ErrUnsupportedRequest
 	if _, ok := d.Message.(gen.MessageDirectChildren); ok {
-		for _, child := range r.running {
+		for _, child := range children {
 			pids = append(pids, child.Self())
 		}
 		err = nil
 	}
-	_ = r.p.PutSyncReply(d.Ref, pids, err) // fails if the caller has stopped waiting
+	_ = p.PutSyncReply(d.Ref, pids, err) // fails if the caller has stopped waiting
+}
+
+// optionsBelow returns the options of a child that exits with the supervisor p.
+func optionsBelow(p gen.Process, o gen.ProcessOptions) gen.ProcessOptions {
+	o.Context, o.GroupLeader = p.Context(), p
+	if leader := p.GroupLeader(); leader != nil {
+		o.GroupLeader = leader
+	}
+	return o
 }
 
 func (r *run) startChildren() (reason string) {
@@ -246,11 +256,7 @@ func (r *run) startChildren() (reason string) {
 // spawn starts a child that exits with the supervisor. It watches the child's context, because ergo
 // loses the exit of a process that is just being linked.
 func (r *run) spawn(c gen.SupervisorChildSpec) (gen.Process, error) {
-	c.Options.Context, c.Options.GroupLeader = r.p.Context(), r.p
-	if leader := r.p.GroupLeader(); leader != nil {
-		c.Options.GroupLeader = leader
-	}
-	child, err := r.p.Spawn(c.Name, c.Options, c.Child, c.Args...)
+	child, err := r.p.Spawn(c.Name, optionsBelow(r.p, c.Options), c.Child, c.Args...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start %s: %w", c.Name, err)
 	}
@@ -271,7 +277,7 @@ func (r *run) restartChildren() (reason string) {
 		}
 		ergoext.AwaitExit(old)
 		if r.p.Context().Err() != nil {
-			return r.killReason()
+			return killReason(r.p)
 		}
 		expired := func(t time.Time) bool { return time.Since(t) > time.Duration(strategy.Period)*time.Second }
 		r.restarts = append(slices.DeleteFunc(r.restarts, expired), time.Now())

@@ -110,14 +110,12 @@ func Cluster(o driver.Options) gen.SupervisorBehavior {
 	}}
 }
 
-// Host returns the supervisor of the host of one kind of entities. Each kind has its own, so that a
-// fault that restarts all hosts once does not exceed the restart intensity.
-func Host(host gen.SupervisorChildSpec) gen.SupervisorBehavior {
-	p := plan{description: fmt.Sprintf("kind %q", host.Name), children: []gen.SupervisorChildSpec{host}}
+// Host returns the supervisor of the host of one kind of entities.
+func Host(host gen.SupervisorChildSpec) (gen.SupervisorBehavior, error) {
 	if reservedName.MatchString(host.Name) {
-		p.err = fmt.Errorf("%w: the store or the node may need that name; set another Name", status.ErrRefused)
+		return nil, fmt.Errorf("%w: the store or the node may need that name; set another Name", status.ErrRefused)
 	}
-	return &supervisor{plan: func(...etf.Term) plan { return p }}
+	return Isolate(host), nil
 }
 
 // ApplicationName is the name of the application.

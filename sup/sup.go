@@ -13,7 +13,8 @@
 // and their watches at a learner, and are notified by a message.
 //
 // A supervisor exits after more than ten restarts within ten seconds [OTP, Supervisor Behaviour,
-// "Maximum Restart Intensity"].
+// "Maximum Restart Intensity"]. Only the store's own actors count towards that. In your supervisor,
+// wrap your own children in Isolate, so that their crashes cannot stop the store.
 //
 // # Inspection from Erlang
 //

@@ -42,8 +42,8 @@ func (*supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 		Children: []gen.SupervisorChildSpec{
 			{Child: sup.Bucket(bucket)},
 			pauseuntil.Child("", 5*time.Minute, paxoskv.Default().WaitForQuorum),
-			{Name: "box_office", Child: &boxOffice{}},
-			{Name: "board", Child: &board{}},
+			sup.Isolate(gen.SupervisorChildSpec{Name: "box_office", Child: &boxOffice{}}),
+			sup.Isolate(gen.SupervisorChildSpec{Name: "board", Child: &board{}}),
 		},
 	}, nil
 }

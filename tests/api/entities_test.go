@@ -14,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/entity"
-	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
 	"github.com/paxoskv/paxoskv/tests/support/expect"
@@ -115,21 +114,24 @@ func TestReadinessWaitsOnlyForKindsOfStart(t *testing.T) {
 	require.NotContains(t, readinessOf(other), "entities")
 }
 
-func TestCrashedHostRestartsWithinItsIntensity(t *testing.T) {
+func TestCrashedHostRestarts(t *testing.T) {
 	t.Parallel()
 	kv := storetest.NewNetworkOfOne(t).Start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
 	requireTally(t, kv, 1)
 	apptest.KillAndAwaitRestart(t, storetest.Internals(kv).Node(), tallies.Name)
 	expect.Eventually(t, "readiness", func() bool { return strings.Contains(readinessOf(kv), "[+] entities") })
 	requireTally(t, kv, 2)
+}
 
-	expect.Eventually(t, "the store stops", func() bool {
-		if host := kv.ProcessByName(tallies.Name); host != nil {
-			ergoext.Kill(host)
-		}
-		return kv.Err() != nil
-	})
-	require.ErrorContains(t, kv.Err(), `kind "tallies"`)
+func TestCrashingHostNeverStopsStore(t *testing.T) {
+	parts.Long(t)
+	t.Parallel()
+	kv := storetest.NewNetworkOfOne(t).Start(0, paxoskv.Size(1), paxoskv.Entities(tallies))
+	for range 12 { // more than the restart intensity of the store's own supervisors
+		apptest.KillAndAwaitRestart(t, storetest.Internals(kv).Node(), tallies.Name)
+	}
+	require.NoError(t, kv.Err())
+	requireTally(t, kv, 1)
 }
 
 func TestStartHostsEntitiesAfterCrashOfFullNode(t *testing.T) {
