@@ -146,7 +146,7 @@ func TestElixirReleaseIncludesStoreNode(t *testing.T) {
 	require.NoError(t, err)
 	child := strings.NewReplacer("store@10.0.0.1", "store@127.0.0.1", "store@10.0.0.2", nodes[0].Name, "store@10.0.0.3", nodes[1].Name,
 		"/var/lib/kv", dir+"/data").Replace(g.take("join:"))
-	p := newMixProject(t, o, dir, client, "children = ["+child+"{PaxosKV.Client.Singleton, child: Tick.Clock}]")
+	p := newMixProject(t, o, dir, client, "children = ["+child+"]")
 	// The build has its own home directory. It needs this user's Go caches, and the Go settings
 	// too, because build flags are part of the cache key.
 	cluster.Program(t)

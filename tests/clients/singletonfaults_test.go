@@ -39,6 +39,7 @@ func TestErlangSingletonFaults(t *testing.T) {
 		"ignored child":   checkIgnoredSingleton,
 		"temporary child": checkTemporarySingleton,
 		"failing init":    checkFailingSingleton,
+		"crash loop":      checkCrashingSingleton,
 		"state":           checkSingletonState,
 		"stale function":  checkStaleChildFunction,
 	} {

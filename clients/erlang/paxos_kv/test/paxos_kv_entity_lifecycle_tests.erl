@@ -84,10 +84,12 @@ table_test_() ->
         {"a loss ends a claim", remembered, [{lost, no_node}, claimed], [{retire, false}], ?UNAVAILABLE},
         {"a singleton unlocks after its instance has exited", singleton, [claimed, started, {lost, no_node}, Crash, released, backoff_over],
          [start, serve, abort, {release, idle}, {back_off, 500}, claim], ?UNAVAILABLE},
-        {"the second crash of a singleton reaches its supervisor", singleton, [claimed, started, Child(permanent, normal), started, Child(permanent, oops)],
-         [start, serve, start, serve, escalate], ?UNAVAILABLE},
-        {"a stable singleton restarts again", singleton, [claimed, started, Child(transient, oops), started, stable, Child(transient, oops)],
-         [start, serve, start, serve, start], wait},
+        {"a singleton that crashes backs off without its lock", singleton,
+         [claimed, started, Child(permanent, normal), released, backoff_over, claimed, started, Child(permanent, oops), released],
+         [start, serve, {release, idle}, {back_off, 100}, claim, start, serve, {release, idle}, {back_off, 200}], ?UNAVAILABLE},
+        {"a stable singleton has the shortest backoff", singleton,
+         [claimed, started, Child(transient, oops), released, backoff_over, claimed, started, stable, Child(transient, oops), released],
+         [start, serve, {release, idle}, {back_off, 100}, claim, start, serve, {release, idle}, {back_off, 100}], ?UNAVAILABLE},
         {"a transient singleton finishes", singleton, [claimed, started, Child(transient, {shutdown, done})], [start, serve], ?UNAVAILABLE}
     ]].
 

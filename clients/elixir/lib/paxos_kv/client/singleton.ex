@@ -21,10 +21,10 @@ defmodule PaxosKV.Client.Singleton do
 
   ## Failures
 
-    * A process that crashes is restarted on the same node. If it crashes again within five
-      seconds, the failure passes to the supervisor, and any node may start it.
-    * If the start fails or returns `:ignore`, or a temporary process crashes, the node logs that
-      and lets other nodes try. Its own next attempt follows after 0.1 s, doubling to 5 s.
+    * If the process crashes, or its start fails or returns `:ignore`, the node logs that and lets
+      other nodes try. Its own next attempt follows after 0.1 s, doubling to 5 s. The supervisor
+      sees no exit. `paxoskv doctor` reports a singleton that keeps crashing or failing to start.
+    * A permanent process that exits normally starts again in the same way.
     * A transient or temporary process that exits normally has finished. It runs again only when
       another node takes over, or its supervisor restarts.
 

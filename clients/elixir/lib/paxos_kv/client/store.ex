@@ -7,7 +7,7 @@ defmodule PaxosKV.Client.Store do
   With `private: true`, the node is an empty, in-memory store for this VM alone. Add it to your
   supervision tree before the children that use the store, or to `test/test_helper.exs`:
 
-      children = [{PaxosKV.Client.Store, private: true}, MyApp.Worker]
+      children = [{PaxosKV.Client.Store, private: true}, {PaxosKV.Client.Isolate, [MyApp.Worker]}]
 
       {:ok, _} = PaxosKV.Client.Store.start_link(private: true)
 
@@ -28,6 +28,9 @@ defmodule PaxosKV.Client.Store do
        join: [:"store@10.0.0.1", :"store@10.0.0.2", :"store@10.0.0.3"],
        data_dir: "/var/lib/kv",
        plaintext: true}
+
+  List your own children in a `PaxosKV.Client.Isolate` after it, so that their crashes cannot stop
+  the node.
 
   The node needs one of `:data_dir`, `in_memory: true` and `no_seat: true`. Beyond loopback, it
   needs TLS, or `plaintext: true` on a network that you trust.
