@@ -85,7 +85,7 @@ func (*front) HandleCall(p *gen.ServerProcess, from gen.ServerFrom, message etf.
 		return h.plainReply(Call, success(h.stats.Activity()), from.Pid), gen.ServerStatusOK
 	}
 	if h.singleton || !ok {
-		return outcome{verdict: badRequest}.term(), gen.ServerStatusOK
+		return malformed(message).term(), gen.ServerStatusOK
 	}
 	h.routeAsync(h.alive, r, deadline, func(o outcome) {
 		h.reply(p, from, h.plainReply(r.Op, o, from.Pid)) // fails once the front has exited; the caller monitors it

@@ -46,7 +46,7 @@ func full() status.Report {
 
 		OwnSettings: []status.Number{{Name: "limit stored", Value: 1 << 40}},
 		Room:        status.Room{Stored: 9, Resources: []status.Fill{{Name: "disk", Used: 8, Most: 7}}, Full: true, Cause: "disk"},
-		Usage: status.Census{Counted: true, Age: 5, Buckets: []status.Group{{Name: "b", Keys: 1, Bytes: 1 << 40}},
+		Usage: status.Census{Counted: true, Age: 5, Rejected: []status.Group{{Name: "k", Keys: 1}}, Buckets: []status.Group{{Name: "b", Keys: 1, Bytes: 1 << 40}},
 			Prefixes: []status.Group{{Bucket: "b", Name: "Zoë/"}}, Kinds: []status.Group{{Keys: 2}}},
 	}
 }
@@ -70,7 +70,7 @@ func normal(r status.Report) status.Report {
 		r.Keys, r.Tied = []status.Number{}, []status.Number{}
 		r.Twins, r.Certificates = []status.Twin{}, []status.Certificate{}
 		r.OlderSeeds, r.OwnSettings, r.Room.Resources = []string{}, []status.Number{}, []status.Fill{}
-		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}}
+		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}, Rejected: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
 		r.WithoutState = []string{}
 		r.Alarms, r.Singletons = []status.Backlog{}, []status.Singleton{}

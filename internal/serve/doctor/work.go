@@ -74,8 +74,9 @@ func lastNode(item status.WorkItem) string {
 	return ", the last on " + status.OneLine(item.Node)
 }
 
-// DiagnoseWork returns the failing singletons, the kinds without a host, the work that keeps failing,
-// and then the overdue work. It returns nothing without a quorum, whose absence stops all work.
+// DiagnoseWork returns the failing singletons, the kinds without a host, the work that keeps
+// failing, the overdue work, and then the rejected messages. It returns nothing without a quorum,
+// whose absence stops all work.
 func DiagnoseWork(f Facts) []WorkFinding {
 	r := f.EntityReport()
 	if r == nil || !r.Quorum || !r.Voting {
@@ -95,7 +96,7 @@ func DiagnoseWork(f Facts) []WorkFinding {
 			}
 		}
 	}
-	found = append(checkSingletons(r), found...)
+	found = slices.Concat(checkSingletons(r), found, checkRejected(r))
 	if omitted := len(found) - maxWorkFindings; omitted > 0 {
 		w := newWorkFinding(Omitted, "", "more findings about entities are omitted", "Resolve the others first")
 		w.Count = int64(omitted)

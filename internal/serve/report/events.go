@@ -33,6 +33,7 @@ var describers = map[etf.Atom]func(keyChange) (subject string, event []Part){
 	"paxos_kv_entity":            describeRecord,
 	"paxos_kv_entity_due":        describeHint,
 	"paxos_kv_entity_mail":       describeMessage,
+	"paxos_kv_entity_rejected":   describeRejected,
 	"paxos_kv_entity_receipt":    describeReceipt,
 	"paxos_kv_entity_host":       describeHosting,
 	"paxos_kv_entity_restored":   describeRestore,
