@@ -11,7 +11,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/entity/entitytest"
-	"github.com/paxoskv/paxoskv/internal/entities/hosting"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/apptest"
@@ -40,7 +39,7 @@ func (*erasingKeeper) HandleCast(p *gen.ServerProcess, _ etf.Term) gen.ServerSta
 func TestSaveKeepsUnknownFieldsUntilErase(t *testing.T) {
 	t.Parallel()
 	f := start(t, 1, entity.Kind{Actor: new(erasingKeeper)})
-	f.plantState(`#{'Balance'=>5,refund=>1}`)
+	f.plantState(`#{'Balance'=>5,'Err'=>[],refund=>1}`)
 	for range 2 {
 		require.NoError(t, f.send(0, "a", wallet{}))
 		f.checkState(`#{'Balance'=>0,'Err'=>[],refund=>1}`)
@@ -50,11 +49,11 @@ func TestSaveKeepsUnknownFieldsUntilErase(t *testing.T) {
 	f.checkState(`#{'Balance'=>0,'Err'=>[]}`)
 }
 
-func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
+func TestHandlerKeepsUnknownZerosUntilVersionRises(t *testing.T) {
 	t.Parallel()
-	for version, kept := range []string{",refund=>1", ""} {
+	for version, kept := range []string{",refund=>0", ""} {
 		n := startNotes(t, uint64(version))
-		n.plantState(`#{'__struct__'=>m,text=>"plain",next=>[],extra=>[],refund=>1}`)
+		n.plantState(`#{'__struct__'=>m,text=>"plain",next=>[],extra=>[],refund=>0}`)
 		require.Equal(t, "plain", n.text())
 		require.NoError(t, n.do(writeNote("typed", time.Time{})))
 		n.checkState(`#{'__struct__'=>m,text=><<"typed">>,next=>[],extra=>[]` + kept + `}`)
@@ -64,7 +63,7 @@ func TestHandlerKeepsUnknownFieldsUntilVersionRises(t *testing.T) {
 func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
 	t.Parallel()
 	n := startNotes(t, 0)
-	n.plantState(`#{<<"text">>=><<"json">>,<<"refund">>=>1}`)
+	n.plantState(`#{<<"text">>=><<"json">>,<<"next">>=>nil,<<"extra">>=>nil,<<"refund">>=>1}`)
 	require.Equal(t, "json", n.text())
 	require.NoError(t, n.do(writeNote("typed", time.Time{})))
 	n.checkState(`#{<<"text">>=><<"typed">>,<<"next">>=>nil,<<"extra">>=>nil,<<"refund">>=>1}`)
@@ -73,7 +72,7 @@ func TestStateWithBinaryKeysLoadsAndKeepsThem(t *testing.T) {
 func TestSaveFailsIfUnknownFieldsDoNotFit(t *testing.T) {
 	t.Parallel()
 	n, half := startNotes(t, 0), strings.Repeat("x", noteLimit/2)
-	stored := `#{unknown=>"` + half + `"}`
+	stored := `#{text=>"",next=>nil,extra=>nil,unknown=>"` + half + `"}`
 	n.plantState(stored)
 	err := n.do(writeNote(half, time.Now().Add(time.Hour)))
 	require.ErrorIs(t, err, entity.ErrFailed)
@@ -81,7 +80,7 @@ func TestSaveFailsIfUnknownFieldsDoNotFit(t *testing.T) {
 	n.checkState(stored)
 }
 
-func TestSaveOfReplacedStructSucceedsAndIsReported(t *testing.T) {
+func TestSaveThatWouldLoseFieldFails(t *testing.T) {
 	t.Parallel()
 	type order struct{ Item string }
 	kind := &entity.Type[[]order]{Kind: entity.Kind{Name: "counters"}}
@@ -91,13 +90,14 @@ func TestSaveOfReplacedStructSucceedsAndIsReported(t *testing.T) {
 	})
 	f := startWith(t, 1, kind.Kind, clusterOptions(0))
 	f.supervise(0, kind.Host())
+	const stored = `[#{'Item'=><<"a">>,unknown=>1}]`
+	f.plantState(stored)
+	pid := f.pid(0, "a")
 	for range 2 {
-		f.plantState(`[#{'Item'=><<"a">>,unknown=>1}]`)
 		_, err := rename(apptest.Context(t), f.Node(0), "a", "b")
-		require.NoError(t, err)
-		f.checkState(`[#{'Item'=><<"b">>}]`)
+		require.ErrorIs(t, err, entity.ErrFailed)
+		require.ErrorContains(t, err, "[].unknown")
+		f.checkState(stored)
 	}
-	require.EqualValues(t, 2, f.stats(0).Entities.Of(f.Name).UnmergedSaves.Load())
-	f.log.await(t, "no field ID identifies it")
-	require.Equal(t, 1, strings.Count(f.log.String(), hosting.UnmergedMessage))
+	require.Equal(t, pid, f.pid(0, "a"))
 }

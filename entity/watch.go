@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"reflect"
 
 	"github.com/ergo-services/ergo/etf"
 
@@ -20,21 +21,25 @@ import (
 // state is nil while the entity has none, as before its first save and after its deletion. The
 // caller may keep and modify each state.
 //
-// Watch starts no entity, and the node needs no host. It ignores moves, alarms, and the fields that
-// S lacks. States arrive in the order of their saves. A slow or partitioned caller skips some, but
-// always gets the latest. Without a quorum, Watch waits.
+// Watch starts no entity, and the node needs no host. It ignores moves, alarms, and the unknown
+// fields that a host would keep. States arrive in the order of their saves. A slow or partitioned
+// caller skips some, but always gets the latest. Without a quorum, Watch waits.
 //
-// A state that does not fit S yields term.ErrMisfit, and an unreadable record paxoskv.ErrRefused;
-// the loop may continue after both. Any other error is the last value: the cause of ctx, or an
-// error of paxoskv.Store.Watch, such as paxoskv.ErrClosed when the store stops, or
-// paxoskv.ErrDamaged if the record is lost.
+// Watch loads and migrates a state as a host does. One that does not fit S or has a higher Version
+// yields term.ErrMisfit, a failed migration its cause, and an unreadable record paxoskv.ErrRefused;
+// the loop may continue after these. Any other error is the last value: that of invalid Migrations,
+// the cause of ctx, or an error of paxoskv.Store.Watch, such as paxoskv.ErrClosed when the store
+// stops, or paxoskv.ErrDamaged if the record is lost.
 func (t *Type[S]) Watch(ctx context.Context, kv *paxoskv.Store, id string) iter.Seq2[*S, error] {
 	return func(yield func(*S, error) bool) {
-		var states stateChanges[S]
-		err := followKey(ctx, kv, entitykey.RecordKey(etf.Atom(t.Name), id), func(record term.Raw) bool {
-			state, isNew, err := states.next(record)
-			return !isNew || yield(state, t.wrap(id, err))
-		})
+		states := stateChanges[S]{schema: t.schema()}
+		err := states.schema.Validate(reflect.TypeFor[S]())
+		if err == nil {
+			err = followKey(ctx, kv, entitykey.RecordKey(etf.Atom(t.Name), id), func(record term.Raw) bool {
+				state, isNew, err := states.next(record)
+				return !isNew || yield(state, t.wrap(id, err))
+			})
+		}
 		if err != nil {
 			yield(nil, t.wrap(id, fmt.Errorf("cannot watch the state: %w", err)))
 		}
@@ -72,9 +77,11 @@ func followKey(ctx context.Context, kv *paxoskv.Store, key any, visit func(term.
 
 // stateChanges finds the changes of the state in the successive records of an entity.
 type stateChanges[S any] struct {
+	schema   statemerge.Schema
 	hasBegun bool
 	// stored is the last state, or the whole record if that was unreadable.
-	stored term.Raw
+	stored  term.Raw
+	version uint64
 	// loaded is the encoding of the last S, or nil. Unlike stored, it depends neither on unknown
 	// fields nor on the runtime that has written the record.
 	loaded term.Raw
@@ -91,16 +98,17 @@ func (c *stateChanges[S]) next(record term.Raw) (state *S, isNew bool, err error
 	if err != nil {
 		stored = record
 	}
-	if c.hasBegun && bytes.Equal(stored, c.stored) {
+	if c.hasBegun && bytes.Equal(stored, c.stored) && r.Version == c.version {
 		return nil, false, nil
 	}
 	previous := c.loaded
-	*c = stateChanges[S]{hasBegun: true, stored: stored}
+	*c = stateChanges[S]{schema: c.schema, hasBegun: true, stored: stored, version: r.Version}
 	if err != nil || stored == nil {
 		return nil, true, err
 	}
 	state = new(S)
-	if err := statemerge.Elixir.Decode(stored, state); err != nil {
+	codec := statemerge.Codec{Mode: statemerge.Elixir}
+	if err := codec.LoadVersion(stored, r.Version, c.schema, state); err != nil {
 		return nil, true, fmt.Errorf("cannot load the state: %w", err)
 	}
 	c.loaded, err = statemerge.Elixir.Encode(state)

@@ -374,15 +374,6 @@ groups:
           summary: "entities of the kind {{ $labels.kind }} keep refusing requests on {{ $labels.instance }}"
           description: "An entity handles one request at a time. Shorten its handlers, or spread the requests over more ids."
 
-      # One such save can lose data, so it suffices for this alert.
-      - alert: PaxosKVEntityFieldsDropped
-        expr: increase(paxoskv_entity_unmerged_saves_total[15m]) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "a save of the kind {{ $labels.kind }} may have dropped fields on {{ $labels.instance }}"
-          description: "The node runs code that lacks fields of the stored state. Its log has the id. Finish the deploy, and check the state with paxoskv entity KIND ID --show."
-
       - alert: PaxosKVSlowPuts
         expr: histogram_quantile(0.99, rate(paxoskv_put_duration_seconds_bucket[5m])) > 0.5
         for: 10m

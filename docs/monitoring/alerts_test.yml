@@ -79,7 +79,7 @@ tests:
         exp_samples:
           - {labels: '{kind="always"}', value: 1}
 
-  - name: one failover raises no alert for alarms or refusals, but one unmerged save does
+  - name: one failover raises no alert for alarms or refusals
     interval: 1m
     input_series:
       - {series: 'paxoskv_entity_alarm_failures_total{instance="a", kind="once"}', values: 0 50x19}
@@ -88,7 +88,6 @@ tests:
       - {series: 'paxoskv_entity_late_alarms_total{instance="a", kind="always"}', values: 0+1x20}
       - {series: 'paxoskv_entity_refusals_total{instance="a", kind="once"}', values: 0 50x19}
       - {series: 'paxoskv_entity_refusals_total{instance="a", kind="always"}', values: 0+1x20}
-      - {series: 'paxoskv_entity_unmerged_saves_total{instance="a", kind="once"}', values: 0 1x19}
     promql_expr_test:
       - expr: count by (alertname, kind) (ALERTS{kind!="", alertstate="firing"})
         eval_time: 12m
@@ -96,7 +95,6 @@ tests:
           - {labels: '{alertname="PaxosKVAlarmsFail", kind="always"}', value: 1}
           - {labels: '{alertname="PaxosKVAlarmsLate", kind="always"}', value: 1}
           - {labels: '{alertname="PaxosKVEntitiesOverloaded", kind="always"}', value: 1}
-          - {labels: '{alertname="PaxosKVEntityFieldsDropped", kind="once"}', value: 1}
 
   - name: one method keeps failing, beside rare failures, rejections, a burst and alarms
     interval: 1m

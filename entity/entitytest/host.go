@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/paxoskv/paxoskv/entity"
@@ -52,6 +53,14 @@ func (r record) checkVersion(code handlerenv.Code) error {
 	return nil
 }
 
+// load decodes and migrates the state. It also validates the schema, because a World calls no Host.
+func (r record) load(codec *statemerge.Codec, s statemerge.Schema, v any) error {
+	if err := s.Validate(reflect.TypeOf(v).Elem()); err != nil {
+		return err
+	}
+	return codec.LoadVersion(r.state, r.version, s, v)
+}
+
 func (w *World) update(a address, change func(*record)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,8 +96,9 @@ type host struct {
 	isKilled bool
 }
 
+func (h *host) Load(v any) error { return h.record().load(&h.codec, h.code.Schema(), v) }
+
 func (h *host) record() record        { return h.world.read(h.address) }
-func (h *host) Load(v any) error      { return h.codec.Load(h.record().state, v) }
 func (h *host) Alarm() time.Time      { return h.record().alarm }
 func (h *host) Token() uint64         { return h.record().token }
 func (h *host) Now() time.Time        { return later(h.world.Now(), h.firing) }

@@ -29,17 +29,13 @@ func (h *host) Commit(state any, encoded term.Raw, alarm *time.Time, e handleren
 		return err
 	}
 	saved := h.record()
-	change := statemerge.Change{Stored: saved.state, State: state, Encoded: encoded, DropUnknown: saved.version < h.code.Version}
-	loss, err := h.codec.Save(change, func(merged term.Raw) error {
+	change := statemerge.Change{Stored: saved.state, State: state, Encoded: encoded, IsOlder: saved.version < h.code.Version}
+	return h.codec.Save(change, func(merged term.Raw) error {
 		return h.save(e, len(merged), func(r *record) {
 			r.state, r.alarm, r.version = merged, at, h.code.Version
 			r.adopt(h.code)
 		})
 	})
-	if loss != "" {
-		h.Logger().Warn(hosting.UnmergedMessage, "cause", loss)
-	}
-	return err
 }
 
 func (h *host) nextAlarm(alarm *time.Time) (time.Time, error) {

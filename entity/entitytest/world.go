@@ -14,7 +14,6 @@ import (
 
 	"github.com/paxoskv/paxoskv/entity"
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
-	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 	"github.com/paxoskv/paxoskv/internal/node/driver"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
@@ -204,27 +203,4 @@ func (w *World) Fail(kind entity.Kind, id string, err error) {
 // and a cast is lost.
 func (w *World) FailNextSave(kind entity.Kind, id string) {
 	w.update(address{kind.Name, id}, func(r *record) { r.failsNextSave = true })
-}
-
-// State returns a copy of an entity's saved state, or the zero S if it has none.
-func State[S any](w *World, t *entity.Type[S], id string) (state S) {
-	w.t.Helper()
-	a := address{t.Name, id}
-	if stored := w.read(a).state; stored != nil {
-		if err := statemerge.Elixir.Decode(stored, &state); err != nil {
-			w.t.Fatal(a.wrap(err))
-		}
-	}
-	return state
-}
-
-// SetState replaces an entity's saved state, and keeps its alarm. The next request loads it.
-func SetState[S any](w *World, t *entity.Type[S], id string, state S) {
-	w.t.Helper()
-	a := address{t.Name, id}
-	encoded, err := statemerge.Elixir.Encode(&state)
-	if err != nil {
-		w.t.Fatal(a.wrap(err))
-	}
-	w.update(a, func(r *record) { r.instance, r.state, r.version = nil, encoded, t.Version })
 }

@@ -25,7 +25,7 @@ var layers = slices.Concat(
 	within("internal/serve", "boot", "cleanstop", "web", "web/page", "web/connections", "web/metrics",
 		"web/health", "web/budget", "access", "doctor", "request", "report"),
 	within("internal/entities", "hosting", "hosting/fenced", "hosting/lifecycle", "hosting/messages",
-		"statemerge", "handlerenv"),
+		"handlerenv", "statemerge"),
 	within("internal/store", "coord", "bucket", "bucket/roster", "txn", "readcache", "entitykey", "stopstate"),
 	within("internal/node", "driver", "clocks", "tracing", "peers", "disk", "disk/seglog", "disk/packfs",
 		"disk/tree", "disk/vfs", "disk/fault", "disk/seal", "codec", "memory"),

@@ -21,8 +21,6 @@ type KindStats struct {
 	FailedMessages, RejectedMessages atomic.Uint64
 	// Refusals counts the requests that got busy.
 	Refusals atomic.Uint64
-	// UnmergedSaves counts the saves that could not keep the fields that the code does not know.
-	UnmergedSaves atomic.Uint64
 	// Stranded is the number of entities that are due to start without a request, for an alarm or
 	// as remembered, and that no host can run. Each is counted on one node.
 	Stranded atomic.Int64

@@ -12,6 +12,7 @@ import (
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -104,6 +105,8 @@ type Code struct {
 	// CheckCast returns hosting.ErrUnknownRequest if there is no handler for a cast, or why the
 	// handler could not decode it. The host then refuses the cast.
 	CheckCast func(term.Raw) error
+	// Schema returns the version and the migrations.
+	Schema func() statemerge.Schema
 
 	// The following are options of the Type.
 	Version           uint64

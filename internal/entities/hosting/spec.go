@@ -8,6 +8,7 @@ import (
 
 	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 	"github.com/paxoskv/paxoskv/internal/entities/handlerenv"
+	"github.com/paxoskv/paxoskv/internal/entities/statemerge"
 	"github.com/paxoskv/paxoskv/internal/store/coord"
 )
 
@@ -27,6 +28,8 @@ type Options struct {
 	Idle, Shutdown, Deadline time.Duration
 	Remember, Interruptible  bool
 	Version                  uint64
+	// Schema has the Version and the Migrations, which must be valid.
+	Schema statemerge.Schema
 }
 
 // spec describes a kind.

@@ -16,13 +16,6 @@ import (
 // errEnded is the error of a save after the end of its instance.
 var errEnded = fmt.Errorf("%w: the instance has ended", status.ErrErased)
 
-const (
-	// UnmergedMessage is logged for a save that could not be merged with the stored state.
-	UnmergedMessage = "save has dropped stored fields that this code does not know"
-	// unmergedLogInterval is the minimum time between two such lines of a kind.
-	unmergedLogInterval = time.Minute
-)
-
 // loadedTypes converts the state of an instance, by the types into which it has been loaded.
 type loadedTypes struct {
 	// mu protects codec. It is held from the merge of a save to its result, because the processes
@@ -37,18 +30,22 @@ func (in *Instance) Logger() *slog.Logger { return in.host.log().With(in.entity.
 // Token returns the instance's fencing token.
 func (in *Instance) Token() uint64 { return in.token }
 
-// Load decodes the state that was saved last, if any, into the variable that v points to. An error
-// of the store kills the instance.
+// Load decodes the state that was saved last, if any, into the variable that v points to. It
+// migrates a state of an earlier version. An error of the store kills the instance.
 func (in *Instance) Load(v any) error {
+	in.loaded.mu.Lock() // no save separates the state from its version
+	defer in.loaded.mu.Unlock()
 	state, err := in.record.Load()
 	if err != nil {
 		err = fmt.Errorf("cannot load the state: %w", err)
 		in.fence(err)
 		return err
 	}
-	in.loaded.mu.Lock()
-	defer in.loaded.mu.Unlock()
-	return in.loaded.codec.Load(state, v)
+	err = in.loaded.codec.LoadVersion(state, in.record.Meta().Version, in.host.Schema, v)
+	if err != nil && in.host.singleton {
+		return fmt.Errorf("%w; a singleton has no Version, so load its earlier type after this error, and convert that", err)
+	}
+	return err
 }
 
 // Save replaces the state, and changes the alarm as commit does. Any error but ErrOldHosts and
@@ -71,13 +68,9 @@ func (in *Instance) mergeAndWrite(change statemerge.Change, write func(merged te
 		if err != nil {
 			return err
 		}
-		change.DropUnknown = in.record.IsOlder()
+		change.IsOlder = in.record.IsOlder()
 	}
-	loss, err := in.loaded.codec.Save(change, write)
-	if loss != "" {
-		in.reportUnmerged(loss)
-	}
-	return in.noteSave(err)
+	return in.noteSave(in.loaded.codec.Save(change, write))
 }
 
 // Erase removes the state and the alarm. An error kills the instance.
@@ -112,11 +105,4 @@ func (in *Instance) afterSave(err error) error {
 func (in *Instance) fence(cause error) {
 	in.record.Fence(cause)
 	in.kill()
-}
-
-func (in *Instance) reportUnmerged(cause string) {
-	in.host.stats.UnmergedSaves.Add(1)
-	if in.host.mayLog(UnmergedMessage, unmergedLogInterval) {
-		in.Logger().Warn(UnmergedMessage, "cause", cause, "hint", "add the fields to the state's type; raise Version with a new field that must not be lost")
-	}
 }

@@ -2,6 +2,7 @@ package statemerge
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -45,6 +46,8 @@ type Codec struct {
 	attempted, loaded []reflect.Type
 	// origin describes the stored term.
 	origin origin
+	// migrated is the result of the migrations, until a save has replaced the stored term.
+	migrated term.Raw
 }
 
 // origin is the way in which a term was produced.
@@ -59,27 +62,6 @@ const (
 	own
 )
 
-// Load decodes stored into the variable that v points to, unless stored is nil.
-func (c *Codec) Load(stored term.Raw, v any) (err error) {
-	if stored != nil {
-		err = c.Decode(stored, v)
-	}
-	if t := reflect.TypeOf(v); t != nil && t.Kind() == reflect.Pointer {
-		c.attempted = include(c.attempted, t.Elem())
-		if err == nil {
-			c.loaded = include(c.loaded, withoutPointers(t))
-		}
-	}
-	return err
-}
-
-func include(set []reflect.Type, t reflect.Type) []reflect.Type {
-	if slices.Contains(set, t) {
-		return set
-	}
-	return append(set, t)
-}
-
 // Change is the input of a save.
 type Change struct {
 	// Stored is the term to replace, or nil.
@@ -87,48 +69,47 @@ type Change struct {
 	// State is the new state, and Encoded its result from Codec.Encode.
 	State   any
 	Encoded term.Raw
-	// DropUnknown drops the fields that the state's type lacks, except for __struct__.
-	DropUnknown bool
+	// IsOlder is set if Stored has a lower version than the code. The save then drops the unknown
+	// fields that are zero.
+	IsOlder bool
 }
 
-// Save calls write with the term to store. If the code has moved or replaced a struct, which is
-// therefore saved without its unknown fields, loss describes that. No error makes a save drop them.
-func (c *Codec) Save(change Change, write func(term.Raw) error) (loss string, err error) {
+// Save calls write with the term to store. If that would lose a stored field, the error is
+// term.ErrBadTerm, and write is not called.
+func (c *Codec) Save(change Change, write func(term.Raw) error) error {
 	if err := c.checkLoadable(change); err != nil {
-		return "", err
+		return err
 	}
-	result, loss, err := c.merge(change)
+	result, err := c.merge(change)
 	if err != nil {
-		return "", fmt.Errorf("%w: %T: cannot keep the stored fields that it lacks: %w; add them to the type", term.ErrBadTerm, change.State, err)
+		return err
 	}
 	err = write(result)
 	if kept := len(result) - len(change.Encoded); kept > 0 && errors.Is(err, status.ErrTooLarge) {
-		err = fmt.Errorf("%w; %d bytes are stored data that this code does not know; finish the deploy, or raise Version to drop them", err, kept)
+		err = fmt.Errorf("%w; %d bytes are stored data that this code does not know; finish the deploy, or raise Version and drop them in a migration", err, kept)
 	}
 	if err != nil {
-		return "", err
+		return err
 	}
-	c.origin = merged
+	c.origin, c.migrated = merged, nil
 	if bytes.Equal(result, change.Encoded) {
 		c.origin = own
 	}
-	return loss, nil
+	return nil
 }
 
 // merge returns the term to store.
-func (c *Codec) merge(change Change) (result term.Raw, loss string, err error) {
-	if c.origin == own || change.Stored == nil || change.State == nil || len(c.loaded) == 0 {
-		return change.Encoded, "", nil
+func (c *Codec) merge(change Change) (term.Raw, error) {
+	if c.origin == own || change.Stored == nil {
+		return change.Encoded, nil
 	}
-	m := &merger{mode: c.Mode, dropUnknown: change.DropUnknown, moves: newMoves()}
-	result, err = c.mergeWith(m, change)
-	return result, m.loss, err
-}
-
-func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
+	if c.migrated != nil {
+		change.Stored = c.migrated
+	}
+	m := &merger{mode: c.Mode, dropsZeros: change.IsOlder}
 	next := reflect.ValueOf(change.State)
-	if !slices.Contains(c.loaded, withoutPointers(next.Type())) {
-		return change.Encoded, c.noteReplacement(m, change)
+	if change.State == nil || !slices.Contains(c.loaded, withoutPointers(next.Type())) {
+		return change.Encoded, c.checkReplacement(m, change)
 	}
 	old := reflect.New(next.Type()).Elem()
 	misfit := c.Decode(change.Stored, old.Addr().Interface()) // a save of another loaded type may cause it
@@ -140,24 +121,37 @@ func (c *Codec) mergeWith(m *merger, change Change) (term.Raw, error) {
 		return nil, err
 	}
 	root := newPosition(next.Type(), c.loaded)
-	hasUnknown := m.survey(root, stored)
-	if misfit != nil && hasUnknown {
-		return nil, misfit
+	unknown := m.survey(root, stored)
+	if misfit != nil && unknown.exists() {
+		return nil, lossf("the stored field %v would be lost, because %T lacks it, and does not fit the stored state (%v); add the field",
+			unknown, change.State, misfit)
 	} else if misfit != nil {
 		return change.Encoded, nil
 	}
 	result := m.value(root, previous{stored, old}, next)
-	m.reportMoves()
+	if err := cmp.Or(m.loss, m.checkMoves()); err != nil {
+		return nil, err
+	}
 	return term.Encode(result)
 }
 
-// noteReplacement handles a state of a type that was not loaded, which replaces the whole term on
-// purpose. That is a loss if the term has a field that neither the loaded types nor the state have.
-func (c *Codec) noteReplacement(m *merger, change Change) error {
-	stored, err := term.Decode(change.Stored)
-	known := append(slices.Clone(c.loaded), reflect.TypeOf(change.State))
-	if err == nil && m.survey(newPosition(c.loaded[0], known), stored) {
-		m.lose("the state was loaded as a %v, and is saved as a %T", c.loaded[0], change.State)
+// checkReplacement checks a state of a type that was not loaded, which replaces the whole term.
+// That is a loss if the term has a field that neither the loaded types nor the state have.
+func (c *Codec) checkReplacement(m *merger, change Change) error {
+	if len(c.loaded) == 0 && len(c.attempted) > 0 && c.origin == inherited {
+		return lossf("the stored state would be lost, because it did not load as a %v; correct the load, or erase the state first", c.attempted[0])
 	}
-	return err
+	known := slices.Clone(c.loaded)
+	if change.State != nil {
+		known = append(known, reflect.TypeOf(change.State))
+	}
+	stored, err := term.Decode(change.Stored)
+	if err != nil || len(known) == 0 {
+		return err
+	}
+	if unknown := m.survey(newPosition(known[0], known), stored); unknown.exists() {
+		return lossf("the stored field %v would be lost, because the saved %T is of no loaded type; load and save one type, or load a type with that field to drop it",
+			unknown, change.State)
+	}
+	return nil
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/ergo-services/ergo/etf"
 )
 
-// An element of a list has no key, so its predecessor is inferred. Unknown fields on another
-// element would be an undetected error, whereas their loss is reported. So an element in doubt has
-// none.
+// An element of a list has no key, so its predecessor is inferred from its ID, or else from its
+// whole value. Unknown fields on another element would be an undetected error, whereas their loss
+// fails the save. So an element in doubt has none.
 
 // none is the predecessor of an element without one.
 const none = -1
@@ -48,7 +48,7 @@ func (l *matching) isOpen() bool {
 	return slices.Contains(l.from, none) && slices.Contains(l.isSettled, false)
 }
 
-func (l *matching) hasUnknown(old int) bool { return l.survey(l.element, l.stored[old]) }
+func (l *matching) hasUnknown(old int) bool { return l.survey(l.element, l.stored[old]).isData() }
 
 // match pairs two elements if both are left.
 func (l *matching) match(old, next int) {
@@ -81,38 +81,14 @@ func (l *matching) groupBy(key func(reflect.Value) string) map[string]*group {
 	return groups
 }
 
-// keyOf returns a function that encodes some fields of an element, or returns "" if all are zero.
-func (l *matching) keyOf(fields ...int) func(reflect.Value) string {
-	return func(element reflect.Value) (key string) {
-		v := reflect.Indirect(element)
-		if v.IsValid() && slices.ContainsFunc(fields, func(i int) bool { return !v.Field(i).IsZero() }) {
-			for _, i := range fields {
-				key += l.encoding(v.Field(i))
-			}
-		}
-		return key
-	}
-}
-
-// id returns the encoding of an element's ID, or "" if it has none or that is zero.
-func (l *matching) id(element reflect.Value) string {
-	v := reflect.Indirect(element)
-	if !v.IsValid() {
-		return ""
-	}
-	id, err := v.FieldByIndexErr(l.element.target().id)
-	if err != nil || id.IsZero() {
-		return ""
-	}
-	return l.encoding(id)
-}
-
 // matchIDs pairs the structs with the same unique ID, wherever they are.
 func (l *matching) matchIDs() {
-	if l.element.target().id == nil {
+	p := l.element.target()
+	if p.id == nil {
 		return
 	}
-	for _, g := range l.groupBy(l.id) {
+	id := func(element reflect.Value) string { return l.idOf(p, reflect.Indirect(element)) }
+	for _, g := range l.groupBy(id) {
 		if g.isUnique() {
 			l.match(g.old[0], g.next[0])
 		} else if len(g.next) == 0 {
@@ -123,8 +99,10 @@ func (l *matching) matchIDs() {
 	}
 }
 
-// matchEqual pairs the unchanged elements.
+// matchEqual pairs the unchanged elements. If they have another order, the code may instead have
+// exchanged their values, so those with unknown fields are in doubt.
 func (l *matching) matchEqual() {
+	byID := slices.Clone(l.from)
 	groups := l.groupBy(l.encoding)
 	isPrefix := true // the code has at most appended
 	for _, g := range groups {
@@ -135,6 +113,18 @@ func (l *matching) matchEqual() {
 			for i := range min(len(g.old), len(g.next)) {
 				l.match(g.old[i], g.next[i])
 			}
+		}
+	}
+	var order []int
+	for next, old := range l.from {
+		if old != byID[next] {
+			order = append(order, old)
+		}
+	}
+	if !slices.IsSorted(order) && slices.ContainsFunc(order, l.hasUnknown) {
+		copy(l.from, byID)
+		for _, old := range order {
+			l.isSettled[old] = false
 		}
 	}
 }
@@ -148,62 +138,25 @@ func (l *matching) pairsInOrder(g *group) bool {
 		len(g.next) <= len(g.old) && !slices.ContainsFunc(g.old, differs)
 }
 
-// matchInPlace pairs changed elements that have kept their index, or their distance from the last
-// element with a predecessor.
+// matchInPlace pairs the changed elements that have the same index. Those of a slice pass on only
+// their forms, because a changed element and its replacement look alike.
 func (l *matching) matchInPlace() {
-	isSame, shift := l.identity(), 0
-	for next := range l.from {
-		for _, old := range []int{next + shift, next} {
-			isLeft := l.from[next] == none && old < len(l.stored) && !l.isSettled[old]
-			if isLeft && isSame(old, next) {
-				l.match(old, next)
-			}
-		}
-		if l.from[next] != none {
-			shift = l.from[next] - next
-		}
-	}
-	for i := range min(len(l.from), len(l.stored)) { // these pass on only their forms
-		if !l.isSettled[i] && !l.hasUnknown(i) {
+	isSame := l.isIdentifiedByIndex()
+	for i := range min(len(l.from), len(l.stored)) {
+		if !l.isSettled[i] && (isSame || !l.hasUnknown(i)) {
 			l.match(i, i)
 		}
 	}
 }
 
-// identity returns the test of whether an element is a changed version of the one in its place.
-func (l *matching) identity() func(old, next int) bool {
-	isInnerList := l.element.target().goType.Kind() == reflect.Slice // its elements are matched in turn
-	if isInnerList || l.next.Kind() == reflect.Array {
-		hasMoves := false
-		for next, old := range l.from {
-			hasMoves = hasMoves || old != none && old != next
-		}
-		return func(int, int) bool { return !hasMoves && l.old.Len() <= l.next.Len() }
-	}
-	key := l.keyOf(l.leadingFields()...)
-	groups := l.groupBy(key)
-	return func(old, next int) bool {
-		g := groups[key(l.next.Index(next))]
-		return g.isUnique() && g.old[0] == old
-	}
-}
-
-// leadingFields returns the fields that identify a struct without a unique ID: those up to its
-// first string, or else the first one. Their uniqueness proves nothing in a list of one element, so
-// all strings count there.
-func (l *matching) leadingFields() (fields []int) {
-	p, hasString := l.element.target(), false
-	for i, name := range p.names {
-		isString := p.goType.Field(i).Type.Kind() == reflect.String
-		if name != structKey && (!hasString || isString && len(l.stored) == 1) {
-			fields, hasString = append(fields, i), hasString || isString
+// isIdentifiedByIndex reports whether the elements are the places of an array, or inner lists whose
+// own elements are matched in turn, and none has moved.
+func (l *matching) isIdentifiedByIndex() bool {
+	for next, old := range l.from {
+		if old != none && old != next {
+			return false
 		}
 	}
-	if !hasString {
-		fields = fields[:min(1, len(fields))]
-	}
-	if id := p.id; id != nil {
-		fields = append(fields, id[0])
-	}
-	return fields
+	isInnerList := l.element.target().goType.Kind() == reflect.Slice
+	return (isInnerList || l.next.Kind() == reflect.Array) && l.old.Len() <= l.next.Len()
 }

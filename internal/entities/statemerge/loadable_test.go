@@ -82,7 +82,7 @@ func TestSaveRefusesExactlyWhatDoesNotLoad(t *testing.T) {
 			continue
 		}
 		require.NoError(t, c.Load(nil, target))
-		_, err = c.Save(Change{State: state, Encoded: encoded}, discard)
+		err = c.Save(Change{State: state, Encoded: encoded}, discard)
 		require.Equal(t, c.Decode(encoded, target) == nil, err == nil, "seed %d: %#v", seed, state)
 		if err != nil {
 			refused++
@@ -106,6 +106,6 @@ func TestSaveOfOrdinaryTypeDecodesNothing(t *testing.T) {
 	require.NoError(t, c.Load(nil, state))
 	encoded, err := c.Encode(state)
 	require.NoError(t, err)
-	require.Zero(t, testing.AllocsPerRun(10, func() { _, err = c.Save(Change{State: state, Encoded: encoded}, discard) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { err = c.Save(Change{State: state, Encoded: encoded}, discard) }))
 	require.NoError(t, err)
 }

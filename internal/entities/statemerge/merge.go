@@ -1,7 +1,6 @@
 package statemerge
 
 import (
-	"fmt"
 	"reflect"
 
 	"github.com/ergo-services/ergo/etf"
@@ -12,12 +11,17 @@ import (
 
 // merger merges one state. Its methods return values for term.Encode.
 type merger struct {
-	mode        Mode
-	dropUnknown bool
+	mode Mode
+	// dropsZeros is set if the unknown fields that are zero need not be kept.
+	dropsZeros bool
+	// needsStructKey is set for the load before a migration, whose result inherits no __struct__.
+	needsStructKey bool
 	// strings has the forms of all stored strings.
 	strings forms
-	// loss describes the first cause for which unknown fields are not kept.
-	loss string
+	// absent is the first field that a stored struct lacks.
+	absent fieldRef
+	// loss is the first error that the walk has found.
+	loss error
 	// inReplacement is set inside a struct that has another ID than the stored one in its place.
 	inReplacement bool
 	moves
@@ -28,12 +32,6 @@ type merger struct {
 type previous struct {
 	stored any
 	value  reflect.Value
-}
-
-func (m *merger) lose(format string, args ...any) {
-	if m.loss == "" {
-		m.loss = fmt.Sprintf(format, args...)
-	}
 }
 
 // encoding returns the encoding of v, by which values are compared. It is "" for a previous value

@@ -13,9 +13,9 @@ import (
 // instance is a Codec with its stored term.
 type instance struct {
 	Codec
-	t           testing.TB
-	stored      term.Raw
-	dropUnknown bool
+	t       testing.TB
+	stored  term.Raw
+	isOlder bool
 	// limit is that of the stored term in bytes, unless it is 0.
 	limit int
 }
@@ -34,16 +34,15 @@ func load[T any](in *instance) *T {
 	return state
 }
 
-func (in *instance) save(state any) (loss string) {
-	loss, err := in.trySave(state)
-	require.NoError(in.t, err)
-	return loss
+func (in *instance) save(state any) {
+	in.t.Helper()
+	require.NoError(in.t, in.trySave(state))
 }
 
-func (in *instance) trySave(state any) (loss string, _ error) {
+func (in *instance) trySave(state any) error {
 	encoded, err := in.Encode(state)
 	require.NoError(in.t, err)
-	return in.Save(Change{in.stored, state, encoded, in.dropUnknown}, func(raw term.Raw) error {
+	return in.Save(Change{in.stored, state, encoded, in.isOlder}, func(raw term.Raw) error {
 		if in.limit > 0 && len(raw) > in.limit {
 			return status.ErrTooLarge
 		}
@@ -52,22 +51,36 @@ func (in *instance) trySave(state any) (loss string, _ error) {
 	})
 }
 
-// Whether a save reports a loss.
-const lossless, lossy = false, true
-
-func (in *instance) check(state any, want string, isLossy bool) {
+func (in *instance) check(state any, want string) {
 	in.t.Helper()
-	loss := in.save(state)
+	in.save(state)
 	require.Equal(in.t, term.Format(parse(in.t, want)), term.Format(in.stored))
-	require.Equal(in.t, isLossy, loss != "", loss)
+}
+
+// checkRefused expects a save that fails with the name of a field, and writes nothing.
+func (in *instance) checkRefused(state any, field string) {
+	in.t.Helper()
+	before := in.stored
+	err := in.trySave(state)
+	require.ErrorIs(in.t, err, term.ErrBadTerm, "saved %v", term.Format(in.stored))
+	require.ErrorContains(in.t, err, "the stored field "+field+" ")
+	require.Equal(in.t, before, in.stored)
 }
 
 // checkSave loads stored as a T, and saves next.
-func checkSave[T any](t *testing.T, stored string, next T, want string, isLossy bool) {
+func checkSave[T any](t *testing.T, stored string, next T, want string) {
 	t.Helper()
 	in := open(t, stored)
 	load[T](in)
-	in.check(next, want, isLossy)
+	in.check(next, want)
+}
+
+// checkRefused loads stored as a T, and fails to save next.
+func checkRefused[T any](t *testing.T, stored string, next T, field string) {
+	t.Helper()
+	in := open(t, stored)
+	load[T](in)
+	in.checkRefused(next, field)
 }
 
 type count struct {
@@ -80,114 +93,123 @@ type line struct {
 }
 
 func TestSaveKeepsUnknownFields(t *testing.T) {
-	checkSave(t, `#{n=>1,x=>1,<<"n">>=>2}`, count{}, `#{n=>0,x=>1,<<"n">>=>2}`, lossless)
-	checkSave(t, `#{x=>1}`, count{}, `#{n=>0,x=>1}`, lossless)
-	checkSave(t, `#{a=>#{n=>1,x=>1},b=>#{n=>2,x=>2},c=>#{n=>3,x=>3}}`, map[string]*count{"a": {5}, "b": nil},
-		`#{a=>#{n=>5,x=>1},b=>[]}`, lossless)
-	checkSave(t, `{#{n=>1,x=>1},#{n=>1,x=>2}}`, [2]count{{2}, {1}}, `{#{n=>2,x=>1},#{n=>1,x=>2}}`, lossless)
-	checkSave(t, `[#{n=>1,x=>1},#{n=>2,x=>2}]`, [2]count{{2}, {1}}, `[#{n=>2,x=>2},#{n=>1,x=>1}]`, lossless)
-	checkSave(t, `[[#{n=>1,x=>1}]]`, [][]count{{{1}, {2}}}, `[[#{n=>1,x=>1},#{n=>2}]]`, lossless)
+	checkSave(t, `#{n=>1,x=>1,<<"n">>=>2}`, count{}, `#{n=>0,x=>1,<<"n">>=>2}`)
+	checkSave(t, `#{}`, count{}, `#{n=>0}`)
+	checkSave(t, `#{a=>#{n=>1,x=>1},b=>#{n=>2,x=>2},c=>#{n=>3,x=>3}}`, map[string]*count{"a": {1}, "b": nil},
+		`#{a=>#{n=>1,x=>1},b=>[]}`)
+	checkSave(t, `{#{n=>1,x=>1},#{n=>1,x=>2}}`, [2]count{{2}, {1}}, `{#{n=>2,x=>1},#{n=>1,x=>2}}`)
+	checkSave(t, `[[#{n=>1,x=>1}]]`, [][]count{{{1}, {2}}}, `[[#{n=>1,x=>1},#{n=>2}]]`)
 }
 
 func TestFieldsKeepTheirKeys(t *testing.T) {
-	checkSave(t, `#{<<"n">>=>1,<<"x">>=>1}`, count{2}, `#{<<"n">>=>2,<<"x">>=>1}`, lossless)
-	checkSave(t, `#{"n"=>1}`, count{2}, `#{"n"=>2}`, lossless)
-	checkSave(t, `#{<<"x">>=>1}`, count{2}, `#{n=>2,<<"x">>=>1}`, lossless)
+	checkSave(t, `#{<<"n">>=>1,<<"x">>=>1}`, count{2}, `#{<<"n">>=>2,<<"x">>=>1}`)
+	checkSave(t, `#{"n"=>1}`, count{2}, `#{"n"=>2}`)
+	checkSave(t, `#{n=>1,<<"x">>=>1}`, count{2}, `#{n=>2,<<"x">>=>1}`)
 	checkSave(t, `[#{<<"s">>=><<"a">>}]`, []line{{"a", 1}, {"b", 2}},
-		`[#{<<"s">>=><<"a">>,<<"n">>=>1},#{<<"s">>=><<"b">>,<<"n">>=>2}]`, lossless)
+		`[#{<<"s">>=><<"a">>,<<"n">>=>1},#{<<"s">>=><<"b">>,<<"n">>=>2}]`)
 
-	in := open(t, `#{n=>1,<<"n">>=>[a],<<"s">>=>"a",<<"x">>=>1}`)
-	in.dropUnknown = true
-	in.check(load[line](in), `#{n=>1,<<"s">>=>"a"}`, lossless)
+	in := open(t, `#{n=>1,<<"n">>=>[],<<"s">>=>"a",<<"x">>=>0}`)
+	in.isOlder = true
+	in.check(load[line](in), `#{n=>1,<<"s">>=>"a"}`)
 }
 
 func TestSaveKeepsForms(t *testing.T) {
-	checkSave(t, `[a,<<"b">>,"c",[8364]]`, []string{"a", "x", "y", "€"}, `[a,<<"x">>,"y",[8364]]`, lossless)
-	checkSave(t, `#{<<"a">>=>"b"}`, map[string]string{"c": "d"}, `#{<<"c">>=>"d"}`, lossless)
-	checkSave(t, `#{'__struct__'=>m}`, line{"a", 1}, `#{'__struct__'=>m,s=><<"a">>,n=>1}`, lossless)
-	checkSave(t, `[nil,<<>>,<<>>]`, []*string{new("nil"), new(""), nil}, `[nil,<<>>,[]]`, lossless)
-	checkSave(t, `[{1,2}]`, [][2]float64{{1, 3}, {4, 5}}, `[{1,3.0},{4.0,5.0}]`, lossless)
+	checkSave(t, `[a,<<"b">>,"c",[8364]]`, []string{"a", "x", "y", "€"}, `[a,<<"x">>,"y",[8364]]`)
+	checkSave(t, `#{<<"a">>=>"b"}`, map[string]string{"c": "d"}, `#{<<"c">>=>"d"}`)
+	checkSave(t, `#{'__struct__'=>m}`, line{"a", 1}, `#{'__struct__'=>m,s=><<"a">>,n=>1}`)
+	checkSave(t, `[nil,<<>>,<<>>]`, []*string{new("nil"), new(""), nil}, `[nil,<<>>,[]]`)
+	checkSave(t, `[{1,2}]`, [][2]float64{{1, 3}, {4, 5}}, `[{1,3.0},{4.0,5.0}]`)
 	const stamp = `<<"1970-01-01T00:00:01.000000Z">>`
-	checkSave(t, stamp, time.Unix(1, 0).UTC(), stamp, lossless)
+	checkSave(t, stamp, time.Unix(1, 0).UTC(), stamp)
 
 	in := open(t, `#{1=>nil,2=>nil,3=>#{s=>"a",n=>nil}}`)
 	in.Mode = Elixir
 	state := *load[map[int]line](in)
 	state[2] = line{"b", 1}
-	in.check(state, `#{1=>nil,2=>#{s=><<"b">>,n=>1},3=>#{s=>"a",n=>nil}}`, lossless)
+	in.check(state, `#{1=>nil,2=>#{s=><<"b">>,n=>1},3=>#{s=>"a",n=>nil}}`)
 }
 
 func TestListElementsKeepOnlyTheirOwnFields(t *testing.T) {
 	const a, b, twin = `#{s=>"a",n=>1,x=>1}`, `#{s=>"b",n=>2,x=>2}`, `#{s=>"a",n=>1,x=>3}`
 	for name, c := range map[string]struct {
-		stored  string
-		next    []line
-		want    string
-		isLossy bool
+		stored string
+		next   []line
+		// want is empty if the save fails.
+		want string
 	}{
-		"removed":         {a + "," + b, []line{{"b", 2}}, b, lossless},
-		"reordered":       {a + "," + b, []line{{"b", 2}, {"c", 3}, {"a", 1}}, b + `,#{s=>"c",n=>3},` + a, lossless},
-		"all changed":     {a + "," + b, []line{{"a", 2}, {"b", 1}}, `#{s=>"a",n=>2,x=>1},#{s=>"b",n=>1,x=>2}`, lossless},
-		"shifted":         {a + "," + b, []line{{}, {"a", 1}, {"b", 3}}, `#{s=>"",n=>0},` + a + `,#{s=>"b",n=>3,x=>2}`, lossless},
-		"replaced":        {a + "," + b, []line{{"c", 1}, {"b", 2}}, `#{s=>"c",n=>1},` + b, lossy},
-		"queue":           {a + "," + b, []line{{"b", 2}, {"a", 5}}, b + `,#{s=>"a",n=>5}`, lossy},
-		"two candidates":  {a, []line{{"a", 2}, {"a", 3}}, `#{s=>"a",n=>2},#{s=>"a",n=>3}`, lossy},
-		"equal appended":  {a + "," + twin, []line{{"a", 1}, {"a", 1}, {"a", 1}}, a + "," + twin + `,#{s=>"a",n=>1}`, lossless},
-		"equal removed":   {a + "," + twin, []line{{"a", 1}}, `#{s=>"a",n=>1}`, lossy},
-		"interchangeable": {a + "," + a, []line{{"a", 1}}, a, lossless},
+		"removed":         {a + "," + b, []line{{"b", 2}}, b},
+		"inserted":        {a + "," + b, []line{{"a", 1}, {"c", 3}, {"b", 2}}, a + `,#{s=>"c",n=>3},` + b},
+		"reordered":       {a + "," + b, []line{{"b", 2}, {"a", 1}}, ""},
+		"changed":         {a + "," + b, []line{{"a", 1}, {"b", 1}}, ""},
+		"other changed":   {a + `,#{s=>"b",n=>2}`, []line{{"a", 1}, {"b", 1}}, a + `,#{s=>"b",n=>1}`},
+		"replaced":        {a + "," + b, []line{{"c", 1}, {"b", 2}}, ""},
+		"queue":           {a + "," + b, []line{{"b", 2}, {"a", 5}}, ""},
+		"two candidates":  {a, []line{{"a", 2}, {"a", 3}}, ""},
+		"equal appended":  {a + "," + twin, []line{{"a", 1}, {"a", 1}, {"a", 1}}, a + "," + twin + `,#{s=>"a",n=>1}`},
+		"equal removed":   {a + "," + twin, []line{{"a", 1}}, ""},
+		"interchangeable": {a + "," + a, []line{{"a", 1}}, a},
+		"tag":             {`#{'__struct__'=>m,s=><<"a">>,n=>1}`, []line{{"b", 2}}, `#{'__struct__'=>m,s=><<"b">>,n=>2}`},
 	} {
-		t.Run(name, func(t *testing.T) { checkSave(t, "["+c.stored+"]", c.next, "["+c.want+"]", c.isLossy) })
+		t.Run(name, func(t *testing.T) {
+			if c.want == "" {
+				checkRefused(t, "["+c.stored+"]", c.next, "[].x")
+			} else {
+				checkSave(t, "["+c.stored+"]", c.next, "["+c.want+"]")
+			}
+		})
 	}
 	type identified struct {
 		N  int `etf:"n"`
 		ID int `etf:"k"`
 	}
-	checkSave(t, `[#{k=>1,n=>1,x=>1},#{k=>2,n=>2,x=>2}]`, []*identified{{1, 3}, nil, {9, 2}},
-		`[#{k=>3,n=>1},[],#{k=>2,n=>9,x=>2}]`, lossy)
-	checkSave(t, `[#{'Sort'=>"a",'Name'=>"b",x=>1}]`, []struct{ Sort, Name string }{{"a", "c"}},
-		`[#{'Sort'=>"a",'Name'=>"c"}]`, lossy)
+	const stored = `[#{k=>1,n=>1,x=>1},#{k=>2,n=>2,x=>2}]`
+	checkSave(t, stored, []identified{{5, 2}, {6, 1}}, `[#{k=>2,n=>5,x=>2},#{k=>1,n=>6,x=>1}]`)
+	checkSave(t, stored, []*identified{{7, 3}, nil, {9, 2}}, `[#{k=>3,n=>7},[],#{k=>2,n=>9,x=>2}]`)
+	checkRefused(t, stored, []identified{{1, 3}, {2, 2}}, "[].x") // only its ID has changed
+	checkRefused(t, stored, []identified{{7, 0}, {2, 2}}, "[].x")
 }
 
 func TestSaveDropsWhatTheCodeHasLoaded(t *testing.T) {
 	const stored = `[#{s=>"a",n=>1,x=>1}]`
 	next := []count{{1}}
-	open(t, stored).check(next, `[#{n=>1}]`, lossless) // without a load
+	open(t, stored).checkRefused(next, "[].x") // without a load
 
 	in := open(t, `[#{s=>"a",n=>1}]`)
 	load[[]line](in)
-	in.check(next, `[#{n=>1}]`, lossless)
+	in.check(next, `[#{n=>1}]`)
 
 	in = open(t, stored)
 	load[[]line](in)
-	in.check(next, `[#{n=>1}]`, lossy)
+	in.checkRefused(next, "[].x")
 
 	in = open(t, stored)
 	require.Error(t, in.Load(in.stored, new(int)))
+	require.ErrorContains(t, in.trySave(1), "did not load")
 	load[[]count](in)
 	load[[]line](in)
-	in.check(next, `[#{n=>1,x=>1}]`, lossless)
+	in.check(next, `[#{n=>1,x=>1}]`)
 	load[any](in)
-	in.check(next, `[#{n=>1}]`, lossy)
+	in.checkRefused(next, "[].x")
 }
 
-func TestNewVersionDropsUnknownFields(t *testing.T) {
-	in := open(t, `[#{'__struct__'=>m,s=><<"a">>,n=>1,x=>1}]`)
-	in.dropUnknown = true
-	in.check(load[[]line](in), `[#{'__struct__'=>m,s=><<"a">>,n=>1}]`, lossless)
+func TestNewVersionDropsUnknownZeros(t *testing.T) {
+	in := open(t, `[#{'__struct__'=>m,s=><<"a">>,n=>1,x=>0}]`)
+	in.isOlder = true
+	in.check(load[[]line](in), `[#{'__struct__'=>m,s=><<"a">>,n=>1}]`)
 }
 
 func TestSaveDropsNothingToFitTheLimit(t *testing.T) {
-	const stored, withoutUnknown = `#{'__struct__'=>m,n=>1,x=>1}`, `#{'__struct__'=>m,n=>1}`
+	const stored, withoutUnknown = `#{'__struct__'=>m,n=>1,x=>0}`, `#{'__struct__'=>m,n=>1}`
 	in := open(t, stored)
 	in.limit = len(parse(t, withoutUnknown))
 	state := load[count](in)
-	_, err := in.trySave(state)
+	err := in.trySave(state)
 	require.ErrorIs(t, err, status.ErrTooLarge)
 	require.ErrorContains(t, err, "raise Version")
 	require.Equal(t, parse(t, stored), in.stored)
 
-	in.dropUnknown = true
-	in.check(state, withoutUnknown, lossless)
+	in.isOlder = true
+	in.check(state, withoutUnknown)
 }
 
 func TestSaveDropsNothingAfterFailedMerge(t *testing.T) {
@@ -199,8 +221,7 @@ func TestSaveDropsNothingAfterFailedMerge(t *testing.T) {
 		load[count](in)
 		load[loose](in)
 		in.save(loose{"no number"})
-		_, err := in.trySave(count{2})
-		return in, err
+		return in, in.trySave(count{2})
 	}
 	in, err := saveAsBothTypes(`#{n=>1,x=>1}`)
 	require.ErrorIs(t, err, term.ErrBadTerm)
@@ -222,5 +243,5 @@ func (i *initialized) UnmarshalText(b []byte) error {
 }
 
 func TestPreviousStateNeedsNoEncoding(t *testing.T) {
-	checkSave(t, `#{x=>1}`, struct{ I initialized }{initialized{new("a")}}, `#{x=>1,'I'=><<"a">>}`, lossless)
+	checkSave(t, `#{}`, struct{ I initialized }{initialized{new("a")}}, `#{'I'=><<"a">>}`)
 }

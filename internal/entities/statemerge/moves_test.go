@@ -18,41 +18,63 @@ type item struct {
 }
 
 func TestReplacementInheritsNoUnknownFields(t *testing.T) {
-	checkSave(t, `#{id=>1,x=>1}`, item{2}, `#{id=>2}`, lossy)
-	checkSave(t, `#{id=>0,x=>1}`, item{2}, `#{id=>2,x=>1}`, lossless) // it gets its first ID
-	checkSave(t, `#{x=>1}`, item{2}, `#{id=>2,x=>1}`, lossless)       // this code has added the field ID
-	checkSave(t, `#{id=>1,'__struct__'=>m}`, item{2}, `#{id=>2,'__struct__'=>m}`, lossless)
+	checkRefused(t, `#{id=>1,x=>1}`, item{2}, "x")
+	checkSave(t, `#{id=>0,x=>1}`, item{2}, `#{id=>2,x=>1}`) // it gets its first ID
+	checkSave(t, `#{id=>1,'__struct__'=>m}`, item{2}, `#{id=>2,'__struct__'=>m}`)
 
 	type Base struct{ ID int }
-	type derived struct{ *Base }
-	checkSave(t, `#{'Base'=>#{'ID'=>1},x=>1}`, derived{&Base{2}}, `#{'Base'=>#{'ID'=>2}}`, lossy)
-	checkSave(t, `#{'Base'=>#{'ID'=>1},x=>1}`, derived{}, `#{'Base'=>[]}`, lossy)
+	type derived struct {
+		*Base
+		N int
+	}
+	const stored = `#{'Base'=>#{'ID'=>1},'N'=>1,x=>1}`
+	checkSave(t, stored, derived{&Base{2}, 2}, `#{'Base'=>#{'ID'=>2},'N'=>2}`)
+	checkRefused(t, stored, derived{&Base{2}, 1}, "x")
+	checkRefused(t, stored, derived{N: 2}, "x")
 }
 
-func TestMovesAreReported(t *testing.T) {
-	const counts = `#{1=>#{n=>1,x=>1},2=>#{n=>2,x=>2}}`
-	checkSave(t, counts, map[int]count{1: {1}, 3: {7}}, `#{1=>#{n=>1,x=>1},3=>#{n=>7}}`, lossy)
-	checkSave(t, counts, map[int]count{1: {2}}, `#{1=>#{n=>2,x=>1}}`, lossy)
-	checkSave(t, counts, map[int]count{1: {2}, 2: {1}}, `#{1=>#{n=>2,x=>1},2=>#{n=>1,x=>2}}`, lossy)
-	checkSave(t, counts, map[int]count{1: {}, 2: {2}, 3: {7}}, `#{1=>#{n=>0,x=>1},2=>#{n=>2,x=>2},3=>#{n=>7}}`, lossy)
+func TestSaveOfMovedStructFails(t *testing.T) {
+	const counts = `#{1=>#{n=>1,x=>1},2=>#{n=>2,x=>2},3=>#{n=>3}}`
+	for name, next := range map[string]map[int]count{
+		"to a new key":         {1: {1}, 3: {3}, 4: {7}},
+		"to a used key":        {1: {7}, 3: {3}},
+		"to one without":       {1: {1}, 3: {7}},
+		"from one without":     {1: {7}, 2: {2}},
+		"swapped":              {1: {2}, 2: {1}, 3: {3}},
+		"swapped and changed":  {1: {6}, 2: {5}, 3: {3}},
+		"moved and replaced":   {1: {5}, 2: {2}, 3: {3}, 4: {6}},
+		"cleared for the next": {1: {}, 2: {2}, 3: {3}},
+	} {
+		t.Run(name, func(t *testing.T) { checkRefused(t, counts, next, "[].x") })
+	}
+	checkRefused(t, `[#{n=>1,x=>1},#{n=>2,x=>2}]`, [2]count{{2}, {1}}, "[].x")
 
 	type archived item
+	type counted count
 	type lists struct {
 		A []item
 		B []archived
 		C any
+		D []count
+		E []counted
 	}
-	const stored = `#{'A'=>[#{id=>1,x=>1}]}`
-	checkSave(t, stored, lists{B: []archived{{1}}}, `#{'A'=>[],'B'=>[#{id=>1}],'C'=>[]}`, lossy)
-	checkSave(t, stored, lists{C: item{1}}, `#{'A'=>[],'B'=>[],'C'=>#{id=>1}}`, lossy)
+	const stored = `#{'A'=>[#{id=>1,x=>1}],'B'=>[],'C'=>[],'D'=>[#{n=>1,y=>1}],'E'=>[]}`
+	items, counters := []item{{1}}, []count{{1}}
+	checkRefused(t, stored, lists{B: []archived{{1}}, D: counters}, "A[].x")
+	checkRefused(t, stored, lists{C: item{1}, D: counters}, "A[].x")
+	checkRefused(t, stored, lists{A: items, E: []counted{{2}}}, "D[].y")
+	checkRefused(t, stored, lists{A: items, D: counters, E: []counted{{1}}}, "D[].y") // a copy
+	checkSave(t, stored, lists{}, `#{'A'=>[],'B'=>[],'C'=>[],'D'=>[],'E'=>[]}`)
 }
 
-func TestChangesInPlaceAreNotReported(t *testing.T) {
-	checkSave(t, `#{1=>#{n=>1,x=>1},2=>#{n=>2,x=>2}}`, map[int]count{1: {5}, 2: {6}, 3: {7}},
-		`#{1=>#{n=>5,x=>1},2=>#{n=>6,x=>2},3=>#{n=>7}}`, lossless)
-	checkSave(t, `[#{id=>1,x=>1},#{id=>2,x=>2}]`, []item{{2}}, `[#{id=>2,x=>2}]`, lossless)
-	checkSave(t, `[#{id=>1,x=>1}]`, []item{{2}, {1}}, `[#{id=>2},#{id=>1,x=>1}]`, lossless)
-	checkSave(t, `#{#{n=>1,x=>1}=>1}`, map[count]int{{1}: 2, {2}: 2}, `#{#{n=>1,x=>1}=>2,#{n=>2}=>2}`, lossless)
+func TestChangesInPlaceAndDeletionsSucceed(t *testing.T) {
+	const counts = `#{1=>#{n=>1,x=>1},2=>#{n=>2,x=>2}}`
+	checkSave(t, counts, map[int]count{1: {2}, 2: {2}}, `#{1=>#{n=>2,x=>1},2=>#{n=>2,x=>2}}`)
+	checkSave(t, counts, map[int]count{2: {2}}, `#{2=>#{n=>2,x=>2}}`)
+	checkSave(t, `[#{id=>1,x=>1},#{id=>2,x=>2}]`, []item{{2}}, `[#{id=>2,x=>2}]`)
+	checkSave(t, `[#{id=>1,x=>1}]`, []item{{2}, {1}}, `[#{id=>2},#{id=>1,x=>1}]`)
+	checkSave(t, `#{1=>#{id=>1,x=>1}}`, map[int]item{1: {}}, `#{1=>#{id=>0}}`)
+	checkSave(t, `#{#{n=>1,x=>1}=>1}`, map[count]int{{1}: 2, {2}: 2}, `#{#{n=>1,x=>1}=>2,#{n=>2}=>2}`)
 }
 
 // order has every kind of place for other orders. Detail.N is its ID, so that a test can recognize
@@ -160,9 +182,9 @@ func mapOwned(t any, visit func(m term.Map, id int) term.Map) any {
 	return t
 }
 
-func TestUnknownFieldsStayWithTheirIDOrAreReported(t *testing.T) {
+func TestUnknownFieldsStayWithTheirIDOrSaveFails(t *testing.T) {
 	const ownerKey, seeds = etf.Atom("owner"), 500
-	reported := 0
+	refused := 0
 	for seed := range uint64(seeds) {
 		s := &shuffler{Rand: rand.New(rand.NewPCG(seed, 0))}
 		root, in := new(s.newOrder()), &instance{t: t}
@@ -188,18 +210,18 @@ func TestUnknownFieldsStayWithTheirIDOrAreReported(t *testing.T) {
 
 		root = load[order](in)
 		s.shuffle(root)
-		loss := in.save(root)
+		if err := in.trySave(root); err != nil {
+			require.ErrorContains(t, err, string(ownerKey), "seed %d", seed)
+			refused++
+		}
 		visitStored(func(m term.Map, id int) term.Map {
 			if owner, found := m.Get(ownerKey); found {
 				require.Equal(t, id, owner, "seed %d: a field has passed to another order", seed)
-			} else if hasOwner(id) {
-				require.NotEmpty(t, loss, "seed %d: order %d has lost its field", seed, id)
+			} else {
+				require.False(t, hasOwner(id), "seed %d: order %d has lost its field", seed, id)
 			}
 			return m
 		})
-		if loss != "" {
-			reported++
-		}
 	}
-	require.InDelta(t, seeds/2, reported, seeds/3, "both outcomes must be common")
+	require.InDelta(t, seeds/2, refused, seeds/3, "both outcomes must be common")
 }

@@ -71,6 +71,9 @@ func withoutPointers(t reflect.Type) reflect.Type {
 type position struct {
 	goType reflect.Type
 	class  class
+	// parent is nil for the state itself. step leads from there to this part, as in .Orders or [].
+	parent *position
+	step   string
 	// others has the types of the same part in the other variables that the code has loaded.
 	others []reflect.Type
 	// forms are those that the stored term has here. For a struct they are those of its fields'
@@ -82,6 +85,8 @@ type position struct {
 	names   []string
 	indexes map[string]int
 	fields  []*position
+	// shape joins the sorted names. Types that convert to each other have the same one.
+	shape string
 	// id is the index sequence of a struct's ID, or nil.
 	id []int
 	// keys is for a map, and elements for a map, list or pointer.
@@ -104,10 +109,20 @@ func newPosition(t reflect.Type, others []reflect.Type) *position {
 			p.names = append(p.names, fieldName(t.Field(i)))
 			p.indexes[p.names[i]] = i
 		}
-		p.id = idField(t)
+		p.id, p.shape = idField(t), strings.Join(slices.Sorted(slices.Values(p.names)), ",")
 	}
 	return p
 }
+
+// below returns a new position that a step leads to from p.
+func (p *position) below(step string, t reflect.Type, others []reflect.Type) *position {
+	child := newPosition(t, others)
+	child.parent, child.step = p, step
+	return child
+}
+
+// isRoot reports whether p is the state, or what the state points to.
+func (p *position) isRoot() bool { return p.step == "" && (p.parent == nil || p.parent.isRoot()) }
 
 // idField returns the index sequence of the outermost field, which may be promoted, whose name or
 // tag is ID in any case.
@@ -134,14 +149,14 @@ func atomName(t any) string {
 
 func (p *position) field(i int) *position {
 	if p.fields[i] == nil {
-		p.fields[i] = newPosition(p.goType.Field(i).Type, p.othersAt(p.names[i]))
+		p.fields[i] = p.below("."+p.names[i], p.goType.Field(i).Type, p.othersAt(p.names[i]))
 	}
 	return p.fields[i]
 }
 
 func (p *position) key() *position {
 	if p.keys == nil {
-		p.keys = newPosition(p.goType.Key(), nil)
+		p.keys = p.below("[]", p.goType.Key(), nil)
 	}
 	return p.keys
 }
@@ -150,9 +165,9 @@ func (p *position) element() *position {
 	switch {
 	case p.elements != nil:
 	case p.class == pointer:
-		p.elements = newPosition(p.goType.Elem(), p.others)
+		p.elements = p.below("", p.goType.Elem(), p.others)
 	default:
-		p.elements = newPosition(p.goType.Elem(), p.othersAt(""))
+		p.elements = p.below("[]", p.goType.Elem(), p.othersAt(""))
 	}
 	return p.elements
 }

@@ -115,7 +115,9 @@ func (g generator) foreign(t any) any {
 		if len(t) > 0 && atomName(t[0].Key) != "" {
 			name := atomName(t[0].Key)
 			t[0].Key = pick[any](g, t[0].Key, []byte(name), name)
-			return append(t, term.Pair{Key: pick[etf.Atom](g, "x", structKey), Value: g.IntN(3)})
+			if g.IntN(8) == 0 { // with more, most saves would fail
+				return append(t, term.Pair{Key: pick[etf.Atom](g, "x", structKey), Value: g.IntN(3)})
+			}
 		}
 	case string:
 		if t[0] >= 'a' {
@@ -133,6 +135,7 @@ func TestMergedStateLoadsAsThePlainEncoding(t *testing.T) {
 		require.NoError(t, err)
 		return raw
 	}
+	saved := 0
 	for seed := range uint64(200) {
 		g, state := generator{rand.New(rand.NewPCG(seed, 0))}, new(tree)
 		for range 3 {
@@ -144,17 +147,23 @@ func TestMergedStateLoadsAsThePlainEncoding(t *testing.T) {
 		stored := encode(Plain, g.foreign(decoded))
 		in := &instance{Codec: Codec{Mode: mode}, t: t, stored: stored}
 		state = load[tree](in)
-		require.Empty(t, in.save(state), "seed %d", seed)
+		require.NoError(t, in.trySave(state), "seed %d", seed)
 		require.Equal(t, term.Format(stored), term.Format(in.stored), "seed %d: nothing has changed", seed)
 		for range 3 {
 			g.change(reflect.ValueOf(state).Elem(), 0)
-			in.dropUnknown = g.IntN(10) == 0
-			require.Regexp(t, "^$|has been moved", in.save(state), "seed %d", seed)
+			in.isOlder = g.IntN(10) == 0
+			if err := in.trySave(state); err != nil {
+				require.Regexp(t, "has moved|no field ID", err, "seed %d", seed)
+				state = load[tree](in)
+				continue
+			}
+			saved++
 			var want tree
 			require.NoError(t, mode.Decode(encode(mode, state), &want))
 			require.Equal(t, &want, load[tree](in), "seed %d", seed)
 		}
 	}
+	require.Greater(t, saved, 300)
 }
 
 // ownedLine is a line of a newer version. Owner is the Name with which it was stored.
@@ -174,7 +183,7 @@ func ownedLines(t testing.TB, n int) *instance {
 	return &instance{t: t, stored: stored}
 }
 
-func TestUnknownFieldsStayOnTheirElementOrAreReported(t *testing.T) {
+func TestUnknownFieldsStayOnTheirElementOrSaveFails(t *testing.T) {
 	for seed := range uint64(1000) {
 		g := rand.New(rand.NewPCG(seed, 0))
 		in := ownedLines(t, 1+g.IntN(6))
@@ -183,10 +192,11 @@ func TestUnknownFieldsStayOnTheirElementOrAreReported(t *testing.T) {
 			reflect.Swapper(lines)(g.IntN(len(lines)), g.IntN(len(lines)))
 			lines[g.IntN(len(lines))].N = g.IntN(3)
 		}
-		loss := in.save(lines[g.IntN(2):])
+		if err := in.trySave(lines[g.IntN(2):]); err != nil {
+			require.ErrorContains(t, err, "[].Owner", "seed %d", seed)
+		}
 		for _, l := range *load[[]ownedLine](in) {
-			mayLack := l.Name == "new" || loss != ""
-			require.True(t, l.Owner == l.Name || l.Owner == "" && mayLack, "seed %d: %v", seed, l)
+			require.True(t, l.Owner == l.Name || l.Owner == "" && l.Name == "new", "seed %d: %v", seed, l)
 		}
 	}
 }
@@ -195,7 +205,7 @@ func TestSaveOfOwnStateMergesNothing(t *testing.T) {
 	in := ownedLines(t, 10)
 	state := load[[]ownedLine](in)
 	in.save(state)
-	require.Zero(t, testing.AllocsPerRun(10, func() { _, _, _ = in.merge(Change{in.stored, state, in.stored, false}) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { _, _ = in.merge(Change{in.stored, state, in.stored, false}) }))
 }
 
 func BenchmarkSave(b *testing.B) {
@@ -215,9 +225,7 @@ func BenchmarkSave(b *testing.B) {
 		run("own", known, own)
 		run("first", known, inherited)
 		run("foreign", func(in *instance) any {
-			lines := *load[[]line](in)
-			lines[n/2].N++
-			return lines
+			return append(*load[[]line](in), line{})
 		}, merged)
 	}
 }

@@ -14,14 +14,15 @@ import (
 // have another default for it.
 func (m *merger) structure(p *position, stored term.Map, old, next reflect.Value) term.Map {
 	fields, unknown := p.split(stored)
-	hasStoredID := p.id != nil && fields[p.id[0]].Key != nil
-	if hasStoredID && !m.inReplacement && !p.lacksID(old) && m.idOf(p, old) != m.idOf(p, next) {
+	isReplaced := len(stored) > 0 && m.idOf(p, old) != "" && fields[p.id[0]].Key != nil && m.idOf(p, old) != m.idOf(p, next)
+	if isReplaced && !m.inReplacement {
 		m.inReplacement = true
 		defer func() { m.inReplacement = false }()
 	}
-	m.track(p, stored, old, next)
+	s := m.structOf(stored)
+	m.track(p, s, old, next)
 	kept, isComplete := m.keptFields(p, unknown)
-	if s := m.sourceOf(stored); s != nil && isComplete {
+	if s != nil && isComplete {
 		s.kept = old
 	}
 	for i := range fields {
@@ -41,34 +42,30 @@ func (m *merger) structure(p *position, stored term.Map, old, next reflect.Value
 func (m *merger) keptFields(p *position, unknown term.Map) (kept term.Map, isComplete bool) {
 	isComplete = true
 	for _, pair := range unknown {
-		switch keeps := m.keeps(p, pair.Key); {
+		switch keeps := m.keeps(p, pair); {
 		case keeps && m.inReplacement && atomName(pair.Key) != structKey:
 			isComplete = false
 		case keeps:
 			kept = append(kept, pair)
-		case !m.dropUnknown && p.hasUntypedLoad():
-			m.lose("a %v was also loaded into a type that accepts every field", p.goType)
+		case !m.dropsZeros && p.hasUntypedLoad() && m.loss == nil:
+			m.loss = lossf("the stored field %v would be lost, because %v lacks it, and was also loaded into a type that accepts every field; add the field, or remove that load",
+				fieldRef{p, pair.Key}, p.goType)
 		}
 	}
 	return kept, isComplete
 }
 
-// idOf returns the encoding of the ID of the struct v, or "" if it has none.
+// idOf returns the encoding of the ID of the struct v, or "" if it has none or that is zero.
+// So setting the first ID replaces no struct.
 func (m *merger) idOf(p *position, v reflect.Value) string {
 	if p.id == nil || !v.IsValid() {
 		return ""
 	}
 	id, err := v.FieldByIndexErr(p.id)
-	if err != nil {
+	if err != nil || id.IsZero() {
 		return ""
 	}
 	return m.encoding(id)
-}
-
-// lacksID reports whether the ID of the struct v has not been set. Setting it replaces no struct.
-func (p *position) lacksID(v reflect.Value) bool {
-	id, err := v.FieldByIndexErr(p.id)
-	return err != nil || id.IsZero()
 }
 
 // split returns the stored pair from which each field of a struct loads, which is zero if there is

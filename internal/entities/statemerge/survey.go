@@ -9,11 +9,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// survey records the forms of a stored term, which new values follow. It reports whether the term
-// has unknown fields that a save should keep.
-func (m *merger) survey(p *position, stored any) (hasUnknown bool) {
-	visit := func(below *position, part any) { hasUnknown = m.survey(below, part) || hasUnknown }
-	pairs, _ := stored.(term.Map)
+// survey records the forms of a stored term, which new values follow, and its structs. It returns
+// one of the unknown fields that a save must keep, or zero.
+func (m *merger) survey(p *position, stored any) (unknown fieldRef) {
+	visit := func(below *position, part any) { unknown = unknown.or(m.survey(below, part)) }
+	pairs, isMap := stored.(term.Map)
 	switch p.class {
 	case text:
 		p.forms.add(stored)
@@ -35,36 +35,48 @@ func (m *merger) survey(p *position, stored any) (hasUnknown bool) {
 			visit(p.element(), pair.Value)
 		}
 	case structure:
-		return m.surveyStruct(p, pairs)
+		if isMap {
+			return m.surveyStruct(p, pairs)
+		}
 	}
-	return hasUnknown
+	return unknown
 }
 
-func (m *merger) surveyStruct(p *position, stored term.Map) (hasUnknown bool) {
-	fields, unknown := p.split(stored)
+func (m *merger) surveyStruct(p *position, stored term.Map) (unknown fieldRef) {
+	if s := m.structOf(stored); s != nil {
+		return s.unknown
+	}
+	fields, others := p.split(stored)
+	for _, pair := range others {
+		if m.keeps(p, pair) {
+			unknown = unknown.or(fieldRef{p, pair.Key})
+		}
+	}
 	for i, pair := range fields {
 		if pair.Key != nil {
 			p.forms.add(pair.Key)
 			p.hasAtomKeys = p.hasAtomKeys || atomName(pair.Key) != ""
-			hasUnknown = m.survey(p.field(i), pair.Value) || hasUnknown
+			unknown = unknown.or(m.survey(p.field(i), pair.Value))
+		} else if !m.absent.exists() && p.names[i] != structKey {
+			m.absent = fieldRef{p, p.names[i]}
 		}
 	}
 	for _, pair := range stored {
 		m.strings.binary = m.strings.binary || atomName(pair.Key) == structKey
 	}
-	for _, pair := range unknown {
-		hasUnknown = hasUnknown || m.keeps(p, pair.Key)
+	if len(stored) > 0 {
+		m.addStruct(&storedStruct{at: p, stored: stored, unknown: unknown})
 	}
-	if hasUnknown {
-		m.addSource(p, stored)
-	}
-	return hasUnknown
+	return unknown
 }
 
 // keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has
 // loaded the field into another variable knows it, and drops it on purpose.
-func (m *merger) keeps(p *position, key any) bool {
-	return atomName(key) == structKey || !m.dropUnknown && len(p.othersAt(termfmt.FieldName(key))) == 0
+func (m *merger) keeps(p *position, field term.Pair) bool {
+	if atomName(field.Key) == structKey {
+		return true
+	}
+	return len(p.othersAt(termfmt.FieldName(field.Key))) == 0 && (!m.dropsZeros || !isZero(field.Value))
 }
 
 // add records the form of a stored term. [] has none, because it is also the term of nil.

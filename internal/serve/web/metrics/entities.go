@@ -25,8 +25,6 @@ var entityCounters = []struct {
 		func(k *status.KindStats) *atomic.Uint64 { return &k.FailedStarts }},
 	{"entity_save_failures_total", "Saves that failed. Each kills its instance.",
 		func(k *status.KindStats) *atomic.Uint64 { return &k.FailedSaves }},
-	{"entity_unmerged_saves_total", "Saves that could not keep the stored fields that the code does not know.",
-		func(k *status.KindStats) *atomic.Uint64 { return &k.UnmergedSaves }},
 	{"entity_alarms_total", "Attempts to handle an alarm.",
 		func(k *status.KindStats) *atomic.Uint64 { return &k.Alarms }},
 	{"entity_late_alarms_total", "Alarms whose first attempt began more than 1 s after their time.",

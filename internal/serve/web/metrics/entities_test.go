@@ -22,7 +22,6 @@ func TestMetricsExposeCountersOfEntities(t *testing.T) {
 	k.LateAlarms.Store(2)
 	k.FailedAlarms.Store(3)
 	k.Refusals.Store(4)
-	k.UnmergedSaves.Store(5)
 	k.FailedMessages.Store(6)
 	k.RejectedMessages.Store(7)
 
@@ -31,7 +30,6 @@ func TestMetricsExposeCountersOfEntities(t *testing.T) {
 		`paxoskv_entity_late_alarms_total{kind="auctions"}`:       2,
 		`paxoskv_entity_alarm_failures_total{kind="auctions"}`:    3,
 		`paxoskv_entity_refusals_total{kind="auctions"}`:          4,
-		`paxoskv_entity_unmerged_saves_total{kind="auctions"}`:    5,
 		`paxoskv_entity_message_failures_total{kind="auctions"}`:  6,
 		`paxoskv_entity_rejected_messages_total{kind="auctions"}`: 7,
 	})
