@@ -51,6 +51,9 @@ func (in *Instance) Load(v any) error {
 // Save replaces the state, and changes the alarm as commit does. Any error but ErrOldHosts and
 // ErrBadAlarm kills the instance.
 func (in *Instance) Save(state any, alarm *time.Time) error {
+	if err := in.checkNoPanic(); err != nil {
+		return in.afterSave(err)
+	}
 	raw, err := term.Encode(state)
 	in.loaded.mu.Lock()
 	defer in.loaded.mu.Unlock()
@@ -75,9 +78,21 @@ func (in *Instance) mergeAndWrite(change statemerge.Change, write func(merged te
 
 // Erase removes the state and the alarm. An error kills the instance.
 func (in *Instance) Erase() error {
+	if err := in.checkNoPanic(); err != nil {
+		return in.afterSave(err)
+	}
 	in.loaded.mu.Lock()
 	defer in.loaded.mu.Unlock()
 	return in.afterSave(in.noteSave(in.commit(nil, nil, fenced.Writes{})))
+}
+
+// checkNoPanic refuses a save in Terminate after a panic. The memory may then have half of a change,
+// or lack one that the callback has saved.
+func (in *Instance) checkNoPanic() error {
+	if text := in.panicText.Load(); text != nil {
+		return fmt.Errorf(`it may be outdated after a crash (%s); save in the callbacks, or in Terminate only for the reason "shutdown"`, *text)
+	}
+	return nil
 }
 
 func (in *Instance) afterSave(err error) error {
