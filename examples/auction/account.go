@@ -8,7 +8,7 @@ import (
 
 // Accounts has one entity for each bidder.
 var Accounts = &entity.Type[Account]{
-	Kind:       entity.Kind{Name: "accounts", Idle: 10 * time.Second, Version: 1},
+	Kind:       entity.Kind{Name: "accounts", Idle: 10 * time.Second, Version: 1, Migrations: accountMigrations},
 	Repeatable: true,
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Lots has one entity for each item on sale. An idle lot has no process, and its timer starts it.
 var Lots = &entity.Type[Lot]{
-	Kind:       entity.Kind{Name: "lots", Idle: 10 * time.Second, Version: 1},
+	Kind:       entity.Kind{Name: "lots", Idle: 10 * time.Second, Version: 1, Migrations: lotMigrations},
 	Repeatable: true,
 }
 

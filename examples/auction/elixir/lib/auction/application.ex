@@ -6,7 +6,9 @@ defmodule Auction.Application do
 
   @impl true
   def start(_type, _arguments) do
-    options = [repeatable: true, idle: 10_000, version: 1]
+    # Version 0 kept lists to recognize repeated requests, which keyed calls make unnecessary.
+    migrations = %{0 => &Map.drop(&1, [:lots, :requests])}
+    options = [repeatable: true, idle: 10_000, version: 1, migrations: migrations]
 
     children = [
       {PaxosKV.Client, nodes: [:"a@127.0.0.1", :"b@127.0.0.1", :"c@127.0.0.1"]},
