@@ -268,7 +268,7 @@ func TestCallsThatSaveAloneKeepTheirPlaceInBatch(t *testing.T) {
 func TestSharedSaveKeepsUnknownFields(t *testing.T) {
 	t.Parallel()
 	b := startBatching(t, paxoskv.Limits{})
-	b.replaceRecord(rawTerm(t, `#{text => <<>>, added => 7}`))
+	b.replaceRecord(rawTerm(t, `#{text => <<>>, next => nil, extra => nil, added => 7}`))
 	_, save := b.holdSave()
 	b.queue(rejectAfterChange)
 	last := b.handled(appendText("b"))

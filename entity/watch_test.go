@@ -96,7 +96,7 @@ func TestWatchLoadsElixirStatesAndContinuesAfterMisfit(t *testing.T) {
 	w := watchParcel(t, 1)
 	w.write(0, `{idle, #{'__struct__' => 'Elixir.Parcel', place => <<"depot">>, delivered => nil}}`)
 	w.requireNext(&parcel{Place: "depot"}, nil)
-	w.write(0, `{idle, #{place => <<"depot">>, weight => 3}}`)
+	w.write(0, `{idle, #{place => <<"depot">>, delivered => nil, weight => 3}}`)
 	w.write(0, `{idle, #{place => 1.5}}`)
 	w.requireNext(nil, term.ErrMisfit)
 	w.write(0, `{wanted, #{place => 1.5}}`)

@@ -152,15 +152,18 @@ func TestWorldSerializesConcurrentRequests(t *testing.T) {
 }
 
 func TestWorldRunsTwoVersionsOfAKind(t *testing.T) {
-	type next struct{ Refund int }
+	type next struct {
+		Period        time.Duration
+		Bills, Refund int
+	}
 	w, newer := entitytest.New(t), &entity.Type[next]{Kind: subscriptions.Kind}
-	entitytest.SetState(w, newer, "a", next{3})
+	entitytest.SetState(w, newer, "a", next{Refund: 3})
 	_, err := subscribe(t.Context(), w, "a", time.Hour)
 	require.NoError(t, err)
-	require.Equal(t, next{3}, entitytest.State(w, newer, "a"))
+	require.Equal(t, next{Period: time.Hour, Refund: 3}, entitytest.State(w, newer, "a"))
 
 	newer.Version = 1
-	entitytest.SetState(w, newer, "a", next{3})
+	entitytest.SetState(w, newer, "a", next{Refund: 3})
 	_, err = subscribe(t.Context(), w, "a", time.Hour)
 	require.ErrorIs(t, err, entity.ErrStartFailed)
 }

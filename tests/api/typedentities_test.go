@@ -116,11 +116,12 @@ func TestUnknownFieldDoesNotPassToAnotherID(t *testing.T) {
 	v := newVisitors()
 	n := v.start(t)
 	storeVisitor(t, n, `#{'ID'=><<"ann">>,'Visits'=>1,'Email'=><<"ann@example.com">>}`)
-	v.mustCall(t, n, func(s *visitor, _ *entity.Context) error {
+	_, err := v.call(t, n, func(s *visitor, _ *entity.Context) error {
 		*s = visitor{ID: "bob"}
 		return nil
 	})
-	require.NotContains(t, storedVisitor(t, n), "ann@example.com")
+	require.ErrorContains(t, err, "the stored field Email would be lost")
+	require.NotContains(t, storedVisitor(t, n), "bob")
 }
 
 func TestFieldWithBinaryKeyMustFit(t *testing.T) {

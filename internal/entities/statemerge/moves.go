@@ -119,7 +119,7 @@ func (m *merger) checkMoves() error {
 		id := m.idOf(s.at, value)
 		switch {
 		case id != "" && m.hasMoved(s, value, id):
-			return lossf("the stored field %v would be lost, because this code lacks it, and has moved or copied its %v; finish the deploy, or add the field",
+			return lossf("the stored field %v would be lost, because this code lacks it, and has moved, copied or replaced its %v; finish the deploy, or add the field",
 				s.unknown, s.at.goType)
 		case id == "" && m.isInDoubt(s, value, isRemoved[s.at.shape]):
 			return lossf("the stored field %v could be lost, because this code lacks it, and no field ID identifies its %v; finish the deploy, or add the field",
@@ -130,14 +130,18 @@ func (m *merger) checkMoves() error {
 }
 
 // hasMoved reports whether a struct with an ID has been copied, moved, converted to another type,
-// or has only lost or changed its ID. Beside structs with other IDs, its removal is a deletion.
+// or has only lost or changed its ID. Beside structs with other IDs, its removal is a deletion,
+// unless it is the state itself.
 func (m *merger) hasMoved(s *storedStruct, value reflect.Value, id string) bool {
 	shape := s.at.shape
 	if s.kept.IsValid() {
 		return m.arrivals[trait{shape: shape, id: id}] > 0
 	}
-	return m.arrivals[trait{id: id}] > 0 || m.arrivals[trait{shape: shape, lacksID: true}] > 0 ||
-		m.arrivals[trait{shape: shape}] > 0 && m.arrivals[trait{shape: shape, content: m.contentOf(s.at, value)}] > 0
+	if m.arrivals[trait{id: id}] > 0 || m.arrivals[trait{shape: shape, lacksID: true}] > 0 {
+		return true
+	}
+	return m.arrivals[trait{shape: shape}] > 0 &&
+		(s.at.isRoot() || m.arrivals[trait{shape: shape, content: m.contentOf(s.at, value)}] > 0)
 }
 
 // isInDoubt reports whether a struct without an ID could be confused with another one of its shape.

@@ -28,9 +28,11 @@ func TestReplacementInheritsNoUnknownFields(t *testing.T) {
 		N int
 	}
 	const stored = `#{'Base'=>#{'ID'=>1},'N'=>1,x=>1}`
-	checkSave(t, stored, derived{&Base{2}, 2}, `#{'Base'=>#{'ID'=>2},'N'=>2}`)
-	checkRefused(t, stored, derived{&Base{2}, 1}, "x")
-	checkRefused(t, stored, derived{N: 2}, "x")
+	checkRefused(t, stored, derived{&Base{2}, 2}, "x")
+	const inMap = `#{1=>` + stored + `}`
+	checkSave(t, inMap, map[int]derived{1: {&Base{2}, 2}}, `#{1=>#{'Base'=>#{'ID'=>2},'N'=>2}}`)
+	checkRefused(t, inMap, map[int]derived{1: {&Base{2}, 1}}, "[].x")
+	checkRefused(t, inMap, map[int]derived{1: {N: 2}}, "[].x")
 }
 
 func TestSaveOfMovedStructFails(t *testing.T) {
