@@ -27,7 +27,12 @@ const (
 func (m Mode) Encode(v any) (term.Raw, error) { return term.Encode(m.Wrap(v)) }
 
 // Decode is term.DecodeInto in this mode.
-func (m Mode) Decode(raw term.Raw, v any) error { return term.DecodeInto(raw, m.Wrap(v)) }
+func (m Mode) Decode(raw term.Raw, v any) error {
+	if m == Plain {
+		return term.DecodeInto(raw, termfmt.Nullable{Value: v})
+	}
+	return term.DecodeInto(raw, m.Wrap(v))
+}
 
 // Wrap returns a value that package term treats as v in this mode.
 func (m Mode) Wrap(v any) any {
