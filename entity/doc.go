@@ -56,28 +56,38 @@
 // as an etf.List. A plain actor does not load nil as a nil pointer, so raise Kind.Version when a
 // Type with pointers or interfaces in its state replaces one.
 //
+// # Changes of the state
+//
+// To rename, retype, move or drop a field, raise Kind.Version, and add a function to the kind's
+// [Migrations]. A load fails with the name of a field, and changes nothing, if at any depth:
+//
+//   - a stored value does not fit the type of its field;
+//   - the state has a lower version, and a field that is not zero is missing from the type that
+//     reads it, which is that of the first migration, if there is one; or
+//   - the state has the same version, has a field that the type lacks, and lacks one that the type
+//     has, as after a rename.
+//
+// Any other field that is not stored loads as zero. docs/guides/changing-state.md has examples.
+//
 // # Unknown fields
 //
-// A save keeps the stored fields that the state's structs lack, at any depth, and the terms of
-// unchanged values. So two versions of a program, or Go and Elixir, can share a state. The first
-// save with a higher Kind.Version drops those fields, except for Elixir's __struct__.
+// Within one version, a save keeps the stored fields that the state's structs lack, at any depth,
+// and the terms of unchanged values. So old and new code, or Go and Elixir, can share a state.
 //
-// Unknown fields stay with their struct field or map key, unless the struct there has an ID that is
-// not zero, and gets another. They do not follow a struct that moves, so raise the Version if they
-// must not be lost. An element of a slice keeps them if:
+// Unknown fields stay with their struct, and are deleted with it. A field named ID that is not zero
+// identifies a struct. One without an ID is identified by its field or map key, and in a slice by
+// its whole value. A save fails with the name of an unknown field if the code has:
 //
-//   - it has a field named ID, whose value is unique and unchanged; or
-//   - it is unchanged, and cannot be confused with an equal element; or
-//   - it has kept its place, and its leading fields are unique and unchanged. These are the fields
-//     up to the first string, or else the first field. A sole element must keep all its strings.
+//   - moved or copied that struct to another slice, map or field, or changed only its ID;
+//   - changed or reordered it in a slice, without an ID;
+//   - set it to zero, without an ID, unless it is the state itself; or
+//   - changed or removed it, without an ID, and could have exchanged it with another struct of its
+//     type that the same save adds, changes or removes.
 //
-// Otherwise the element counts as new, and the save succeeds without those fields, which the host
-// logs and counts. Without an ID, an element that takes over all values of another one counts as
-// that one. So give the elements of a slice an ID.
+// A save also fails if the state exceeds a limit together with its unknown fields.
 //
-// A save fails if the state exceeds a limit together with its unknown fields.
-//
-// A struct that Go adds has no __struct__, unless it has an etf.Atom with that tag.
+// Elixir's __struct__ stays in its place, also in a changed element of a slice. A struct that Go
+// adds or migrates has none, unless it has an etf.Atom with that tag.
 //
 // # Errors
 //

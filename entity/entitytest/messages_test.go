@@ -233,7 +233,7 @@ func TestTimerRunsTheCodeThatHasLastSavedItsEntity(t *testing.T) {
 	require.NoError(t, err)
 	o.send(func(c *entity.Context) { o.note.Post(c, "a", "message") })
 	require.NoError(t, o.Advance(time.Hour))
-	require.Equal(t, []string{"new call", "new message", "new timer"}, o.notes("a"))
+	require.Equal(t, []string{"new call", "new message", "new timer"}, entitytest.State(o.World, newer, "a"))
 }
 
 func TestConcurrentDuplicatesPostOneMessage(t *testing.T) {
