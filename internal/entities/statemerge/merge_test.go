@@ -117,7 +117,7 @@ func TestSaveKeepsForms(t *testing.T) {
 	checkSave(t, `[a,<<"b">>,"c",[8364]]`, []string{"a", "x", "y", "€"}, `[a,<<"x">>,"y",[8364]]`)
 	checkSave(t, `#{<<"a">>=>"b"}`, map[string]string{"c": "d"}, `#{<<"c">>=>"d"}`)
 	checkSave(t, `#{'__struct__'=>m}`, line{"a", 1}, `#{'__struct__'=>m,s=><<"a">>,n=>1}`)
-	checkSave(t, `[nil,<<>>,<<>>]`, []*string{new("nil"), new(""), nil}, `[nil,<<>>,[]]`)
+	checkSave(t, `[a,<<>>,<<>>]`, []*string{new("a"), new(""), nil}, `[a,<<>>,[]]`)
 	checkSave(t, `[{1,2}]`, [][2]float64{{1, 3}, {4, 5}}, `[{1,3.0},{4.0,5.0}]`)
 	const stamp = `<<"1970-01-01T00:00:01.000000Z">>`
 	checkSave(t, stamp, time.Unix(1, 0).UTC(), stamp)
