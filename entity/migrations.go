@@ -5,7 +5,8 @@ import "github.com/paxoskv/paxoskv/internal/entities/statemerge"
 // Migrations maps earlier versions of a kind to the functions that convert their states to the next
 // version:
 //
-//	entity.Kind{Name: "accounts", Version: 1, Migrations: entity.Migrations{0: entity.Migrate(toCents)}}
+//	entity.Kind{Name: "accounts", Version: 1,
+//		Migrations: entity.Migrations{0: entity.Migrate(toCents)}}
 //
 //	func toCents(old accountV0) (account, error) { return account{Cents: 100 * old.Euros}, nil }
 //

@@ -65,8 +65,8 @@ type deployRun struct {
 	*rand.Rand
 	t     *testing.T
 	world *entitytest.World
-	// models has the model after each number of saves. A handler whose save fails leaves one that the
-	// next handler replaces.
+	// models has the model after each number of saves. A handler whose save fails leaves one that
+	// the next handler replaces.
 	models map[int]model
 	// seen is the model of the state that the last handler has loaded.
 	seen model

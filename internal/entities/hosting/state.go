@@ -86,8 +86,8 @@ func (in *Instance) Erase() error {
 	return in.afterSave(in.noteSave(in.commit(nil, nil, fenced.Writes{})))
 }
 
-// checkNoPanic refuses a save in Terminate after a panic. The memory may then have half of a change,
-// or lack one that the callback has saved.
+// checkNoPanic refuses a save in Terminate after a panic. The memory may then have half of a
+// change, or lack one that the callback has saved.
 func (in *Instance) checkNoPanic() error {
 	if text := in.panicText.Load(); text != nil {
 		return fmt.Errorf(`it may be outdated after a crash (%s); save in the callbacks, or in Terminate only for the reason "shutdown"`, *text)
