@@ -1,5 +1,5 @@
 // Package batching is the kind with group commit that the chaos suite and the planned run call: a
-// counter with increments, failing handlers and confirmed reads. Only Go hosts it.
+// counter with increments, failing handlers and replies without a save. Only Go hosts it.
 package batching
 
 import (
@@ -29,9 +29,15 @@ const (
 	// Add increments the counter. Fail does the same, and then returns an error.
 	Add  Method = "add"
 	Fail Method = "fail"
-	// Read is a confirmed read.
+	// Read returns the state. Keep does that in a handler that may change it.
 	Read Method = "read"
+	Keep Method = "keep"
+	// Reject returns an error with the count, which Call converts to a receipt.
+	Reject Method = "reject"
 )
+
+// Unsaved are the methods whose replies need no save.
+var Unsaved = []Method{Read, Keep, Reject}
 
 // DrawMethod returns Add for three calls of four.
 func DrawMethod(r *rand.Rand) Method {
@@ -39,9 +45,11 @@ func DrawMethod(r *rand.Rand) Method {
 }
 
 var methods = map[Method]entity.Method[Request, Receipt]{
-	Add:  entity.Handle(Counters, Add, (*counter).add),
-	Fail: entity.Handle(Counters, Fail, (*counter).fail),
-	Read: entity.HandleRead(Counters, Read, (*counter).read),
+	Add:    entity.Handle(Counters, Add, (*counter).add),
+	Fail:   entity.Handle(Counters, Fail, (*counter).fail),
+	Read:   entity.HandleRead(Counters, Read, (*counter).read),
+	Keep:   entity.Handle(Counters, Keep, (*counter).read),
+	Reject: entity.Handle(Counters, Reject, (*counter).reject),
 }
 
 // Request is the argument of each method.
@@ -52,13 +60,13 @@ type Request struct {
 	Work time.Duration
 }
 
-// Receipt is the reply to Add and Read.
+// Receipt is the result of every method but Fail.
 type Receipt struct {
 	Count int
 	// Node and Token are those of the instance.
 	Node  etf.Atom
 	Token uint64
-	// Numbers are those of all increments in their order. Only Read returns them.
+	// Numbers are those of all increments in their order. Only Read and Keep return them.
 	Numbers []int
 	// SawSharedSave reports that earlier increments were waiting for the same save.
 	SawSharedSave bool
@@ -67,6 +75,9 @@ type Receipt struct {
 // ErrUndone is the result of Fail if its handler has run.
 var ErrUndone = errors.New("the handler fails on request")
 
+// rejectedAt precedes the count in the error of Reject.
+const rejectedAt = "the handler rejects the request at the count "
+
 // checkEvery is the interval of the counts whose replies Call compares with the store.
 const checkEvery = 8
 
@@ -74,6 +85,11 @@ const checkEvery = 8
 func Call(ctx context.Context, on entity.Local, id string, method Method, r Request) (Receipt, error) {
 	receipt, err := methods[method](ctx, on, id, r)
 	switch {
+	case method == Reject && errors.Is(err, entity.ErrFailed):
+		_, count, _ := strings.Cut(err.Error(), rejectedAt)
+		if _, scanErr := fmt.Sscanf(count, "%d", &receipt.Count); scanErr == nil {
+			err = nil
+		}
 	case method != Fail:
 		if err == nil && receipt.Count%checkEvery == 0 {
 			err = checkSaved(ctx, id, receipt.Count)
@@ -142,6 +158,11 @@ func (s *counter) read(c *entity.Context, r Request) (Receipt, error) {
 	receipt := s.receipt(c)
 	receipt.Numbers = s.Numbers
 	return receipt, nil
+}
+
+func (s *counter) reject(_ *entity.Context, r Request) (Receipt, error) {
+	time.Sleep(r.Work)
+	return Receipt{}, fmt.Errorf("%s%d", rejectedAt, s.Count)
 }
 
 func (s *counter) receipt(c *entity.Context) Receipt {
