@@ -117,10 +117,10 @@ func TestRepliesShareTheirConfirmations(t *testing.T) {
 		f.callConcurrently(1, read)
 		before := sent()
 		replies := f.callConcurrently(100, read)
-		messages := sent() - before
-		t.Logf("%d entities: %d messages of all members for %d replies", entities, messages, replies)
-		require.Positive(t, messages)
-		require.LessOrEqual(t, 8*messages, replies)
+		requests := (sent() - before) / 2 // each has a response
+		t.Logf("%d entities: %d requests to other members for %d replies", entities, requests, replies)
+		require.Positive(t, requests)
+		require.LessOrEqual(t, 8*requests, replies)
 	}
 }
 

@@ -8,7 +8,8 @@ type replies struct {
 	// finished has the reads whose handler has run, and found the state that each has seen.
 	finished set
 	found    [maxRequests]set
-	// surveyed and committing have the reads that arrived before the survey and the commit in flight.
+	// surveyed and committing have the reads that arrived before the survey and the commit in
+	// flight.
 	surveyed, committing set
 	surveyResult         surveyResult
 }

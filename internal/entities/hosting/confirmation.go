@@ -21,8 +21,8 @@ type unconfirmedReply struct {
 // confirmation is the part of an Instance that holds its unconfirmed replies.
 type confirmation struct {
 	unconfirmed []unconfirmedReply
-	// allConfirmed is nil unless the instance is in the queue of its mandate, in a survey, or in its
-	// own read. It is closed when no reply is left.
+	// allConfirmed is nil unless the instance is in the queue of its mandate, in a survey, or in
+	// its own read. It is closed when no reply is left.
 	allConfirmed chan struct{}
 }
 

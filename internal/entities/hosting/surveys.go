@@ -6,8 +6,8 @@ import (
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/fenced"
 )
 
-// A mandate runs one survey at a time for the unconfirmed replies of all its instances. Callers that
-// a survey has answered usually call again at once. If the next survey began without them, the
+// A mandate runs one survey at a time for the unconfirmed replies of all its instances. Callers
+// that a survey has answered usually call again at once. If the next survey began without them, the
 // callers would split into many small groups. So it briefly waits for as many replies as there were
 // at the end of the last one. A single caller never waits.
 
