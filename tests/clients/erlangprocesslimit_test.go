@@ -32,9 +32,16 @@ func TestErlangHostSurvivesProcessLimit(t *testing.T) {
 
 func checkVMFilledByApplication(t *testing.T, e *beam.Node) {
 	beam.Evals(t, e, [][2]string{
+		// Only a stale read needs no request to the store.
 		{`crowd:with_full_vm(fun() ->
-			[Call(crowded, <<"new">>, count), gen_server:call(crowded, {call, <<"a">>, count}, 60000), Call(crowded, <<"a">>, count)]
+			[Call(crowded, <<"new">>, count), gen_server:call(crowded, {call, <<"a">>, count}, 60000),
+				paxos_kv_entity:call(crowded, <<"a">>, count, #{stale => true, timeout => 60000})]
 		  end)`, "[{error,busy},{error,busy},{ok,0}]"},
+		// The confirmation of a reply waits for a process.
+		{`crowd:with_full_vm(fun() ->
+			put(read, gen_server:send_request(crowded, {deliver, call, <<"a">>, term_to_binary({run, Block}), 60000})),
+			Blocked() ! go
+		  end), {reply, {ok, Read}} = gen_server:receive_response(erase(read), 60000), binary_to_term(Read)`, "unblocked"},
 		// A save and a gen_server cast wait. The fault lasts longer than the interval of the polls.
 		{`crowd:with_full_vm(fun() ->
 			{error, _} = paxos_kv_entity:call(crowded, <<"a">>, {run, fun() -> paxos_kv_entity:save(0), Block() end}, 1500),
@@ -55,7 +62,7 @@ func checkVMFilledByApplication(t *testing.T, e *beam.Node) {
 func checkRemoteCallerOfFullVM(t *testing.T, e, caller *beam.Node) {
 	beam.AwaitEval(t, e, "net_kernel:connect_node('"+caller.Name+"')", "true")
 	e.Eval(`Remote = spawn('%s', fun() -> receive go ->
-		Me ! {remote, [gen_server:call({crowded, node(Me)}, {deliver, call, Id, term_to_binary(count), 60000}, 60000)
+		Me ! {remote, [gen_server:call({crowded, node(Me)}, {deliver, call, Id, term_to_binary(count), 60000, #{stale => true}}, 60000)
 			|| Id <- [<<"absent">>, <<"a">>]]} end end)`, caller.Name)
 	beam.Evals(t, e, [][2]string{
 		{`crowd:with_full_vm(fun() ->
