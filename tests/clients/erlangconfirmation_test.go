@@ -135,8 +135,9 @@ func checkWaitingReplies(t *testing.T, e *beam.Node) {
 
 // A save changes the rev during the reads for other calls, and must not make those look stale.
 func checkReadsBesideSaves(t *testing.T, e *beam.Node) {
-	hostOn(t, "busy", "#{}", e)
+	hostOn(t, "busy", "#{repeatable => true}", e)
 	require.Equal(t, "{ok,80}", e.Eval("readers:read_beside_saves(busy, 10)"))
+	require.Equal(t, "1", e.Eval("length(tally:seen({[entity, start], #{kind => busy}}))"))
 }
 
 func checkSharedConfirmations(t *testing.T, e *beam.Node, nodes []*cluster.Node) {
