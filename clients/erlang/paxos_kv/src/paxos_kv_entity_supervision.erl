@@ -58,7 +58,8 @@
     %% The process that stops the tree.
     reaper :: pid() | undefined,
     exited :: {exited, Reason :: term()} | undefined,
-    %% In monotonic milliseconds.
+    %% When the start began and when it ended, in monotonic milliseconds.
+    spawned_at = 0 :: integer(),
     started_at = 0 :: integer(),
     %% The error of the save that has killed the instance.
     save_error = none :: none | {error, term()},
@@ -73,6 +74,10 @@
 
 %% How long an instance must serve to be stable, in milliseconds.
 -define(STABLE_AFTER, 5000).
+%% The start of a singleton counts as failing after SLOW_START, and again after each
+%% SLOW_START_INTERVAL, in milliseconds. It keeps the lock meanwhile, so the singleton runs nowhere.
+-define(SLOW_START, 60000).
+-define(SLOW_START_INTERVAL, 5000).
 
 -spec new(paxos_kv_entity_report:subject(), paxos_kv_entity_child:child() | undefined) ->
     supervision().
@@ -88,13 +93,16 @@ start(Rev, Context, #supervision{subject = Subject, child = Child} = S) ->
     Instance =
         case Subject of
             {singleton, _} ->
-                paxos_kv_entity_child:start_link(Subject, Child, Rev, Context);
+                Pid = paxos_kv_entity_child:start_link(Subject, Child, Rev, Context),
+                _ = erlang:send_after(?SLOW_START, self(), {slow_start, Pid}),
+                Pid;
             {#{module := Module}, _} when Child =:= undefined ->
                 paxos_kv_entity_instance:start_link(Module, Context);
             {_, Id} ->
                 paxos_kv_entity_child:start_link(Subject, Child, Id, Context)
         end,
-    S#supervision{instance = Instance, save_error = none, killed_for = none}.
+    S#supervision{instance = Instance, save_error = none, killed_for = none,
+                  spawned_at = erlang:monotonic_time(millisecond)}.
 
 %% @doc Makes the process of the event started the server.
 -spec accept(row(), supervision()) -> supervision().
@@ -131,6 +139,11 @@ handle({saved, Instance, Record}, #supervision{subject = {#{}, _}, instance = In
     {{saved, Record}, S};
 handle({save_failed, Reason} = Event, S) ->
     {Event, report(save_failed, Reason, S#supervision{save_error = {error, Reason}})};
+handle({slow_start, Instance} = Message,
+       #supervision{subject = {singleton, Name}, instance = Instance, row = undefined} = S) ->
+    ok = paxos_kv_singleton_failure:record(Name, start, {paxos_kv, slow_start}, 0),
+    _ = erlang:send_after(?SLOW_START_INTERVAL, self(), Message),
+    {none, S};
 handle({overdue, Ms}, S) ->
     {none, report(overdue, Ms, S)};
 handle({'EXIT', Instance, Exit}, #supervision{instance = Instance} = S) ->
@@ -254,7 +267,21 @@ take_exit(_) ->
 report(What, Reason, #supervision{subject = Subject, logged = Logged, origin = Origin} = S) ->
     paxos_kv_entity_report:event(Subject, What, Reason),
     _ = Logged =:= {What, Reason} orelse paxos_kv_entity_report:log(Subject, What, Reason, Origin),
+    record_failure(What, Reason, S),
     S#supervision{logged = {What, Reason}}.
+
+record_failure(failed, Reason, S) ->
+    record_singleton_failure(start, Reason, S);
+record_failure(crashed, Reason, S) when Reason =/= normal ->
+    record_singleton_failure(crash, Reason, S);
+record_failure(_, _, _) ->
+    ok.
+
+record_singleton_failure(Phase, Reason, #supervision{subject = {singleton, Name}} = S) ->
+    Ran = erlang:monotonic_time(millisecond) - S#supervision.spawned_at,
+    paxos_kv_singleton_failure:record(Name, Phase, cause_of_exit(Reason, S), Ran);
+record_singleton_failure(_, _, _) ->
+    ok.
 
 %% @doc Omits the process and the stack of the last exit from later reports.
 -spec forget_origin(supervision()) -> supervision().
