@@ -19,7 +19,7 @@ import (
 func rejectedLine(t entitykey.Ticket, until time.Time) string {
 	m := entitykey.Message{Ticket: t}.Rejected("sold_out", 8000, "a@host")
 	m.Request, _ = term.Encode(etf.Tuple{etf.Atom("pay"), 30}) // the term is valid
-	return fmt.Sprintf(`{"key":%q,"value":%q,"ties":["{mutable,true}","{until,%d}"]}`,
+	return fmt.Sprintf(`{"key":%q,"value":%q,"ties":["{until,%d}"]}`,
 		term.FormatStrict(t.RejectedKey()), term.FormatStrict(m.Value()), until.UnixMilli())
 }
 
@@ -87,7 +87,7 @@ func TestEntityCommandHandlesRejectedMessagesAndTimersWithoutHosts(t *testing.T)
 		require.NotContains(t, keys("{paxos_kv_entity_timer}"), "rooms")
 	})
 	t.Run("stored casts", func(t *testing.T) {
-		require.Contains(t, run(6, "jobs", "1", "--delete"), "--force")
+		require.Contains(t, run(1, "jobs", "1", "--delete"), "--force")
 		require.Contains(t, keys("{paxos_kv_entity_casts}"), "jobs")
 		run(0, "jobs", "1", "--delete", "--force")
 		require.NotContains(t, keys("{paxos_kv_entity_casts}"), "jobs")

@@ -216,8 +216,7 @@ func retriedRejectedMessage(o operator) {
 	var err error
 	m.Request, err = term.ParseStrictRaw(o.text(action{Note: "second"}))
 	require.NoError(o, err)
-	_, err = o.store.Set(apptest.Context(o), m.RejectedKey(), m.Value())
-	require.NoError(o, err)
+	require.NoError(o, o.store.Txn().Set(m.RejectedKey(), m.Value()).Commit(apptest.Context(o)))
 	require.Equal(o, "ok", o.onlyRow(0, id, "--rejected", "--retry").Result)
 	o.requireNotes(id, "second")
 	require.Empty(o, o.rows(0, "--failing"))
