@@ -67,6 +67,8 @@ type Host struct {
 	receipts      receiptCount
 	// unloggedRefusals counts the calls of logRefusal since its last log line.
 	unloggedRefusals atomic.Int64
+	// loggedLockError is the last error that backOffAfter has logged. Only run uses it.
+	loggedLockError string
 
 	// mu protects the following fields, and those of the mandate, its hosted entities, their
 	// instances, and all attempts.
@@ -176,33 +178,24 @@ func (h *Host) run() error {
 		return h.runSingleton()
 	}
 	go h.watchMembers()
-	return h.unlessDraining(h.runKind())
+	h.runKind()
+	return nil
 }
 
-// unlessDraining logs and returns an error of the store, unless the drain has caused it.
-func (h *Host) unlessDraining(err error) error {
-	if err == nil || h.active.Err() != nil {
-		return nil
-	}
-	if !h.store.Driver.IsStopped() {
-		h.log().Error("cannot run instances on this node", "err", err)
-	}
-	return err
-}
-
-// runKind holds the host key, and acquires it again after each loss.
-func (h *Host) runKind() error {
+// runKind holds the host key, and acquires it again after each loss, until the drain has ended.
+func (h *Host) runKind() {
 	defer h.linger()
-	_, err := h.awaitBucket(h.active)
-	if err != nil {
-		return err
+	for _, err := h.awaitBucket(h.active); err != nil; _, err = h.awaitBucket(h.active) {
+		if !h.backOffAfter(err) {
+			return
+		}
 	}
 	if h.child == nil {
 		<-h.active.Done()
-		return nil
+		return
 	}
 	if !h.awaitMembers() {
-		return nil
+		return
 	}
 	if len(*h.members.Load()) == 0 { // no host has seen which release has run last
 		h.suspectOldHosts()
@@ -210,12 +203,12 @@ func (h *Host) runKind() error {
 	for {
 		m, err := h.acquire(entitykey.Serving)
 		if err != nil {
-			return err
+			return // the drain has begun
 		}
 		m.serve()
 		m.close()
 		if !sleep.Jittered(h.active, lifecycle.MinDelay) {
-			return nil
+			return
 		}
 	}
 }

@@ -20,9 +20,11 @@ import (
 )
 
 const (
-	// bucketTimeout is how long a host waits for the default bucket, which a later child of its
-	// supervisor may start.
+	// bucketTimeout is how long a host waits for the default bucket before it logs an error. A later
+	// child of its supervisor may start the bucket.
 	bucketTimeout = 10 * time.Second
+	// lastingErrorDelay is the time between two attempts that fail with one of lastingLockErrors.
+	lastingErrorDelay = time.Second
 	// unlockTimeout is how long a host waits for the erasure of its key. The exit of the holder
 	// erases it in any case.
 	unlockTimeout = time.Second
@@ -47,8 +49,8 @@ type hostKey struct {
 	exit context.CancelFunc
 }
 
-// finalLockErrors are those after which a host does not try again.
-var finalLockErrors = []error{status.ErrClosed, status.ErrUnknownBucket, status.ErrNeverFree, status.ErrTooLarge, term.ErrBadTerm}
+// lastingLockErrors are those that only a change of the program or of the data ends.
+var lastingLockErrors = []error{status.ErrUnknownBucket, status.ErrNeverFree, status.ErrTooLarge, term.ErrBadTerm}
 
 // await waits until a condition holds for the store.
 func (h *Host) await(ctx context.Context, condition func(*bucket.Store) bool) error {
@@ -73,11 +75,27 @@ func (h *Host) awaitBucket(ctx context.Context) (b *bucket.Bucket, _ error) {
 func (h *Host) lock(value etf.Term) (*hostKey, error) {
 	for {
 		k, err := h.tryLock(value)
-		isFinal := slices.ContainsFunc(finalLockErrors, func(final error) bool { return errors.Is(err, final) })
-		if err == nil || isFinal && !errors.Is(err, status.ErrIndeterminate) || !sleep.Jittered(h.active, lifecycle.MinDelay) {
+		if err == nil || !h.backOffAfter(err) {
 			return k, err
 		}
 	}
+}
+
+// backOffAfter follows a failed attempt to get the host key, and reports false if the drain has
+// begun. A host outlasts every such error, because its exits could make its supervisor stop the store.
+func (h *Host) backOffAfter(err error) bool {
+	isLasting := slices.ContainsFunc(lastingLockErrors, func(lasting error) bool { return errors.Is(err, lasting) })
+	if !isLasting || errors.Is(err, status.ErrIndeterminate) || h.active.Err() != nil || h.store.Driver.IsStopped() {
+		return sleep.Jittered(h.active, lifecycle.MinDelay)
+	}
+	if text := err.Error(); text != h.loggedLockError {
+		h.loggedLockError = text
+		h.log().Error("cannot run instances on this node", "err", err)
+	}
+	if h.singleton {
+		h.recordFailure(false, "cannot lock its key: "+err.Error(), 0)
+	}
+	return sleep.Jittered(h.active, lastingErrorDelay)
 }
 
 func (h *Host) tryLock(value etf.Term) (*hostKey, error) {

@@ -68,7 +68,7 @@
     {answer_orders, {ok, ok} | {moved, pid()} | {error, term()}} |
     {report, failed | crashed | stopped | ignored | moved | delete_failed, Reason :: term()} |
     %% Wanted: another host has to start the entity.
-    {retire, Wanted :: boolean()} | escalate.
+    {retire, Wanted :: boolean()}.
 
 %% What happens to a request.
 -type policy() :: deliver | wait | {reply, {moved, pid()} | {error, term()}}.
@@ -90,8 +90,6 @@
     progressed = false :: boolean(),
     alarm_near = false :: boolean(),
     order = none :: order() | none,
-    %% The instance replaces one that has exited under the same lock.
-    restarted = false :: boolean(),
     delay :: pos_integer()
 }).
 
@@ -175,7 +173,7 @@ next(quiet, #life{phase = serving, misplaced = true} = L) ->
 next(Event, L) when Event =:= move; Event =:= misplaced ->
     leave(L#life{leaving = true});
 next(stable, L) ->
-    {[], L#life{delay = ?MIN_BACKOFF, restarted = false}};
+    {[], L#life{delay = ?MIN_BACKOFF}};
 next(request, #life{phase = Phase} = L) when Phase =:= releasing; Phase =:= backoff ->
     {[], L#life{requested = true}};
 next(Event, #life{phase = Phase} = L) ->
@@ -188,7 +186,7 @@ in_phase(claiming, claimed, #life{leaving = true, casts = none} = L) ->
 in_phase(claiming, claimed, #life{casts = movable} = L) ->
     hand_over(release(moved, L));
 in_phase(claiming, claimed, L) ->
-    {[start], L#life{phase = starting, restarted = false}};
+    {[start], L#life{phase = starting}};
 in_phase(claiming, unclaimed, #life{casts = none} = L) ->
     retire(L);
 in_phase(claiming, unclaimed, L) ->
@@ -304,22 +302,16 @@ after_instance(_, #life{order = Order} = L) when Order =/= none ->
 after_instance(Cause, #life{mode = Mode} = L) ->
     back_off(L#life{cause = Cause, wanted = Mode =:= remembered}).
 
-%% Applies the restart type of a singleton's child, like a supervisor with the default intensity.
+%% Applies the restart type of a singleton's child. No exit reaches the user's supervisor, which may
+%% also run the store.
 after_child({shutdown, {Restart, Reason}}, L)
   when Restart =:= temporary orelse Restart =:= transient,
        Reason =:= normal orelse Reason =:= shutdown orelse element(1, Reason) =:= shutdown ->
     {[], L#life{phase = finished}};
-after_child({shutdown, {temporary, Reason}}, L) ->
+after_child({shutdown, {_Restart, Reason}}, L) ->
     report(crashed, Reason, release(crashed, L));
-after_child({shutdown, {_, Reason}}, L) ->
-    restart(Reason, L);
 after_child(Reason, L) ->
-    restart(Reason, L).
-
-restart(Reason, #life{restarted = false} = L) ->
-    report(crashed, Reason, {[start], L#life{phase = starting, restarted = true}});
-restart(Reason, L) ->
-    report(crashed, Reason, {[escalate], L#life{phase = absent}}).
+    report(crashed, Reason, release(crashed, L)).
 
 %% The erasure of the host key frees the records, and a scan then finds the remembered entities.
 after_loss(#life{mode = singleton, cause = Cause} = L) ->

@@ -83,6 +83,10 @@ on_lock(standby, O) ->
 on_lock({held, {Token, _, _} = Rev}, #ownership{subject = {singleton, Name}} = O) ->
     Mandate = #{kind => paxos_kv_singleton:key(Name), owner => {self(), Token}},
     {locked, O#ownership{mandate = Mandate, rev = Rev, logged = undefined}};
+on_lock({lost, Reason} = Lost, #ownership{subject = {singleton, Name}} = O)
+  when Reason =:= never_free; element(1, Reason) =:= too_large ->
+    ok = paxos_kv_singleton_failure:record(Name, start, {paxos_kv, lock, Reason}, 0),
+    {Lost, O};
 on_lock({lost, _} = Lost, O) ->
     {Lost, O}.
 
