@@ -31,7 +31,6 @@ type batches struct {
 }
 
 func (w *world) loadBatches() {
-	w.batches = &batches{workload: newWorkload(w.o.seed)}
 	w.t.Cleanup(w.batches.unload)
 	w.batches.every(130, 150*time.Millisecond, func(r *rand.Rand) { w.beginBurst(r, &w.batches.clients) })
 }
@@ -41,7 +40,11 @@ func (w *world) beginBurst(r *rand.Rand, calls *sync.WaitGroup) {
 	work := 20 * time.Millisecond // the others queue behind the first call
 	for range burstCalls {
 		if n, _ := w.anyNode(r); n != nil {
-			i := w.batches.begin(n.Name, id, batching.DrawMethod(r), 200*time.Millisecond<<r.IntN(6))
+			method := batching.DrawMethod(r)
+			if method == batching.Read && w.counters.drawsUnsaved {
+				method = drawUnsaved(r)
+			}
+			i := w.batches.begin(n.Name, id, method, 200*time.Millisecond<<r.IntN(6))
 			i.Work, work = work, 0
 			calls.Go(func() { w.callInGo(n, "CallBatchingCounter", i) })
 		}

@@ -44,7 +44,9 @@ func (w *world) load() {
 	}
 	w.measureDelays()
 	if w.o.entities {
-		w.loadCounters(dir)
+		w.startCounters(dir)
+		w.callStaleHosts()
+		w.loadCounters()
 		w.loadBatches()
 		w.loadAlarms()
 		w.loadTransfers()

@@ -24,7 +24,8 @@ type increment struct {
 	err     error
 }
 
-func (i *increment) isRead() bool { return i.Then == batching.Read }
+// isRead reports whether the call changes nothing: a read, a write of the old state or a rejection.
+func (i *increment) isRead() bool { return slices.Contains(batching.Unsaved, i.Then) }
 
 // String shows the increment on one line.
 func (i *increment) String() string {
@@ -46,7 +47,7 @@ const (
 	staleToken         = "a later instance has no higher token"
 	failedIncrement    = "an increment was applied although its handler failed"
 	unsavedRead        = "a read has returned a state that was not saved"
-	staleRead          = "a confirmed read lacks an increment that an earlier reply had"
+	staleRead          = "a reply without a save lacks an increment that an earlier reply had"
 )
 
 // checkCounter compares the calls of one counter with the numbers of the increments that its last
@@ -114,14 +115,15 @@ func findViolation(calls []*increment, applied []int) (finding string, culprit a
 	return "", nil
 }
 
-// findWrongRead checks that the confirmed reads are linearizable too.
+// findWrongRead checks that the replies without a save are linearizable too. A rejection has only
+// its count.
 func findWrongRead(calls []*increment, applied []int) (finding string, culprit any) {
 	for _, read := range calls {
 		if !read.isRead() || read.outcome != found {
 			continue
 		}
 		count := read.receipt.Count
-		if count > len(applied) || !slices.Equal(read.receipt.Numbers, applied[:count]) {
+		if count > len(applied) || read.Then != batching.Reject && !slices.Equal(read.receipt.Numbers, applied[:count]) {
 			return unsavedRead, read
 		}
 		isNewer := func(i *increment) bool { return i.outcome == found && i.end < read.begin && i.receipt.Count > count }

@@ -32,6 +32,15 @@ func confirmed(number int, seen ...int) *increment {
 	return i
 }
 
+// as returns the read as another call without a save.
+func (i *increment) as(then agent.Sequel) *increment {
+	i.Then = then
+	if then == batching.Reject {
+		i.receipt.Numbers = nil
+	}
+	return i
+}
+
 // failing returns a call of a handler that fails.
 func failing(number int, result outcome) *increment {
 	i := added(number, result)
@@ -83,6 +92,9 @@ func TestCounterChecker(t *testing.T) {
 		"read of a lost one":       {calls{added(1, unknown), confirmed(2, 1)}, nil, unsavedRead},
 		"read of an undone one":    {calls{failing(1, refused), confirmed(2, 1), counted(3, 1)}, []int{3}, unsavedRead},
 		"stale after an increment": {calls{counted(1, 1), confirmed(2)}, []int{1}, staleRead},
+		"rejection":                {calls{counted(1, 1), confirmed(2, 1).as(batching.Reject)}, []int{1}, ""},
+		"stale rejection":          {calls{counted(1, 1), confirmed(2).as(batching.Reject)}, []int{1}, staleRead},
+		"stale equal write":        {calls{counted(1, 1), confirmed(2).as(batching.Keep)}, []int{1}, staleRead},
 		"stale after a read":       {calls{added(1, unknown), confirmed(2, 1), confirmed(3)}, []int{1}, staleRead},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -43,6 +43,8 @@ type counters struct {
 	*workload
 	// erlang are the Erlang hosts, if the run has Erlang.
 	erlang []*erlangHost
+	// drawsUnsaved is false if hosts of the last release run, which lack the requests without a save.
+	drawsUnsaved bool
 	// faultsEnd is when the last fault of a host must be over.
 	faultsEnd time.Time
 
@@ -88,16 +90,20 @@ func (c *counters) draw(r *rand.Rand, caller string) *increment {
 		then = agent.Stop
 	} else if r.IntN(100) == 0 {
 		then = agent.Crash
+	} else if c.drawsUnsaved && r.IntN(4) == 0 {
+		then = drawUnsaved(r)
 	}
 	return c.begin(caller, counterID(index), then, 200*time.Millisecond<<r.IntN(6))
 }
 
-// loadCounters starts all counters on the nodes, and then the Erlang hosts, the callers, and the
-// faults of hosts. library is the directory of the Erlang client, or "".
-func (w *world) loadCounters(library string) {
-	c := &counters{workload: newWorkload(w.o.seed), faults: make(map[string]int)}
+func drawUnsaved(r *rand.Rand) agent.Sequel { return batching.Unsaved[r.IntN(len(batching.Unsaved))] }
+
+// startCounters starts all counters on the nodes, and then the Erlang hosts. library is the
+// directory of the Erlang client, or "".
+func (w *world) startCounters(library string) {
+	c := &counters{workload: newWorkload(w.o.seed), faults: make(map[string]int), drawsUnsaved: !w.o.upgrade}
 	w.t.Cleanup(c.unload)
-	w.counters = c
+	w.counters, w.batches = c, &batches{workload: newWorkload(w.o.seed)}
 	for _, h := range w.hosts {
 		w.tellHost(h.node, "StartHosts")
 	}
@@ -105,8 +111,12 @@ func (w *world) loadCounters(library string) {
 	if library != "" {
 		w.addErlangHosts(library)
 	}
-	c.faultsEnd = time.Now().Add(w.o.time)
+}
 
+// loadCounters starts the callers, and the faults of hosts.
+func (w *world) loadCounters() {
+	c := w.counters
+	c.faultsEnd = time.Now().Add(w.o.time)
 	c.every(100, 20*time.Millisecond, func(r *rand.Rand) {
 		if n, _ := w.anyNode(r); n != nil {
 			i := c.draw(r, n.Name)

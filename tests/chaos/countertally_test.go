@@ -30,7 +30,7 @@ func tallyCounters(calls []*increment) counterTally {
 		t.outcomes[outcomeNames[i.outcome]]++
 	}
 	for _, ofCounter := range groupByID(calls) {
-		acknowledged := slices.DeleteFunc(ofCounter, func(i *increment) bool { return i.outcome != found })
+		acknowledged := slices.DeleteFunc(ofCounter, func(i *increment) bool { return i.outcome != found || i.isRead() })
 		slices.SortFunc(acknowledged, func(a, b *increment) int { return a.receipt.Count - b.receipt.Count })
 		var previous etf.Atom
 		for _, i := range acknowledged {

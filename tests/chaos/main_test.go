@@ -9,7 +9,8 @@
 // over HTTP tie keys to sessions (sessions_test.go), and compete with Go and Erlang for one lock
 // (locks_test.go). All three run transactions (ledgers_test.go). Listings and new watches read
 // registers too (listings_test.go). The nodes and two Erlang nodes host and call entities
-// (counters_test.go), some of which have alarms (alarms_test.go).
+// (counters_test.go), some of which have alarms (alarms_test.go). Paused hosts get requests for
+// their stale instances (stalehosts_test.go).
 // The entities of one kind share their saves (batches_test.go), and those of another get keyed
 // calls and exchange messages (transfers_test.go).
 // With -data and -bandwidth, faults also hit slow copies of preloaded keys (data_test.go).

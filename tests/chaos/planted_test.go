@@ -127,6 +127,9 @@ var mutants = map[string]mutant.Mutant{
 	"a batched call that replies before the save": {
 		[]overlay.Edit{{File: "internal/entities/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
 		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
+	"a reply without a save that is not confirmed": {
+		[]overlay.Edit{{File: "internal/entities/hosting/fenced/confirm.go", Old: "return e != nil && e.after > t", New: "return e != nil"}},
+		[]string{"-entities", "-faults=slow", "-time=8s"}, staleRead},
 	"an alarm without a hint": {
 		[]overlay.Edit{{File: "internal/entities/hosting/fenced/hints.go", Old: "rs.put(hint.Key(rs.mandate.Kind), failure.HintValue())", New: "bucket.Answer{}, nil"}},
 		[]string{"-entities", "-faults=slow", "-time=8s"}, alarms.Lost},

@@ -54,6 +54,8 @@ send(Id, Number, Then, Timeout) ->
                    Evaluator ! {result, result(Number, Result)}
                end).
 
+result(Number, {ok, {error, Receipt}}) ->
+    #{number => Number, receipt => Receipt};
 result(Number, {ok, Receipt}) ->
     #{number => Number, receipt => Receipt};
 result(Number, {error, {start_failed, _}}) ->
@@ -76,10 +78,17 @@ init(_Id) ->
     {ok, paxos_kv_entity:load([])}.
 
 -spec handle_call(map(), gen_server:from(), numbers()) -> tuple().
+handle_call(#{then := read}, _From, Numbers) ->
+    {reply, (receipt(Numbers))#{numbers => Numbers}, Numbers};
+handle_call(#{then := keep}, _From, Numbers) ->
+    ok = paxos_kv_entity:save(Numbers),
+    {reply, (receipt(Numbers))#{numbers => Numbers}, Numbers};
+handle_call(#{then := reject}, _From, Numbers) ->
+    {reply, paxos_kv_entity:reject(receipt(Numbers)), Numbers};
 handle_call(#{number := Number, then := Then}, _From, Before) ->
     Numbers = Before ++ [Number],
     ok = paxos_kv_entity:save(Numbers),
-    Receipt = #{count => length(Numbers), node => node(), token => paxos_kv_entity:token()},
+    Receipt = receipt(Numbers),
     case Then of
         acknowledge ->
             {reply, Receipt, Numbers};
@@ -90,6 +99,9 @@ handle_call(#{number := Number, then := Then}, _From, Before) ->
         crash ->
             {stop, crashed_on_request, Numbers}
     end.
+
+receipt(Numbers) ->
+    #{count => length(Numbers), node => node(), token => paxos_kv_entity:token()}.
 
 -spec handle_cast(term(), numbers()) -> {noreply, numbers()}.
 handle_cast(_, Numbers) ->

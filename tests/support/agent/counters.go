@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,7 +18,8 @@ import (
 // actor in Erlang.
 var Counters = entity.Kind{Name: "counters", Actor: &counter{}, Remember: true, Shutdown: 3 * time.Second}
 
-// Sequel is what a counter does once it has saved an increment.
+// Sequel is what a counter does once it has saved an increment. With one of batching.Unsaved, it
+// applies no increment, and replies with its state.
 type Sequel = etf.Atom
 
 // The sequels.
@@ -70,14 +72,20 @@ func (*counter) HandleCall(p *gen.ServerProcess, _ gen.ServerFrom, message etf.T
 		return nil, err
 	}
 	numbers := p.State.(*[]int)
-	*numbers = append(*numbers, request.Number)
-	if err := entity.Save(p, *numbers); err != nil {
-		return nil, err
+	if !slices.Contains(batching.Unsaved, request.Then) {
+		*numbers = append(*numbers, request.Number)
+	}
+	if request.Then != batching.Read && request.Then != batching.Reject {
+		if err := entity.Save(p, *numbers); err != nil {
+			return nil, err
+		}
 	}
 	receipt := Receipt{Count: len(*numbers), Node: p.Self().Node, Token: entity.Token(p)}
 	switch request.Then {
-	case Report:
+	case Report, batching.Read, batching.Keep:
 		receipt.Numbers = *numbers
+	case batching.Reject:
+		return etf.Tuple{etf.Atom("error"), receipt}, gen.ServerStatusOK
 	case Stop:
 		return receipt, gen.ServerStatusStop
 	case Crash:
@@ -122,7 +130,15 @@ type CounterReply struct {
 func (n *Node) CallCounter(c CounterCall, reply *CounterReply) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.Timeout)
 	defer cancel()
-	reply.Err = toError(Counters.Call(ctx, n.node, c.ID, c.Increment, &reply.Receipt))
+	var result any
+	err := Counters.Call(ctx, n.node, c.ID, c.Increment, &result)
+	if rejection, isTuple := result.(etf.Tuple); isTuple && c.Then == batching.Reject {
+		result = rejection[1]
+	}
+	if err == nil {
+		err = entity.Decode(result, &reply.Receipt)
+	}
+	reply.Err = toError(err)
 	return nil
 }
 

@@ -3,10 +3,15 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
 
+	"github.com/paxoskv/paxoskv"
 	"github.com/paxoskv/paxoskv/internal/base/ergoext"
+	"github.com/paxoskv/paxoskv/internal/store/entitykey"
+	"github.com/paxoskv/paxoskv/term"
 	"github.com/paxoskv/paxoskv/tests/support/alarms"
 	"github.com/paxoskv/paxoskv/tests/support/batching"
 	"github.com/paxoskv/paxoskv/tests/support/transfers"
@@ -39,6 +44,26 @@ func (n *Node) StopHosts(_ struct{}, _ *struct{}) error {
 			return err
 		}
 		ergoext.AwaitGone(host)
+	}
+	return nil
+}
+
+// DeleteHostKeys deletes the keys of the hosts of both kinds of counters on some nodes, so that
+// other hosts take their entities over.
+func (n *Node) DeleteHostKeys(nodes []string, _ *struct{}) error {
+	ctx, kv := context.Background(), paxoskv.Default()
+	for _, kind := range []string{Counters.Name, batching.Counters.Name} {
+		for e, err := range kv.WithPrefix(entitykey.HostsOf(etf.Atom(kind))).Keys(ctx) {
+			if err != nil {
+				return err
+			}
+			key, _ := term.Encode(e.Key) // it has been decoded
+			if host, isHost := entitykey.ParseHostKey(key); isHost && slices.Contains(nodes, string(host.Pid.Node)) {
+				if err := kv.DeleteKey(ctx, e.Key); err != nil {
+					return err
+				}
+			}
+		}
 	}
 	return nil
 }
