@@ -40,15 +40,11 @@ func TestErlangHeldNameReportsEveryLoss(t *testing.T) {
 		{"Erase(a), held:next(a, 30000)", "{exit,{name_lost,a,erased}}"},
 		{"{ok, _} = held:start(deaf, [{on_loss, stop}, trap]), Erase(deaf), held:next(deaf, 30000)", "{exit,killed}"},
 
-		// A process that sets no option stops.
-		{"Me = self(), {_, Plain} = spawn_monitor(fun() -> Me ! {plain, paxos_kv_names:hold(plain, [{timeout, 30000}])}, timer:sleep(infinity) end), " +
-			"receive {plain, {ok, _}} -> Erase(plain) end, receive {'DOWN', Plain, _, _, Why} -> Why after 30000 -> nothing end", "{name_lost,plain,erased}"},
-
 		// gen_server unregisters the name of a failed start, which must not replace its reason.
 		{"held:start(fails, [{on_loss, stop}, fail])", "{error,asked}"},
 		// A process without a via name is registered. A second call replaces the first.
 		{"{ok, Own} = paxos_kv_names:hold(own, #{on_loss => stop}), {paxos_kv_names:whereis_name(own), Own} =:= {self(), Rev(own)}", "true"},
-		{"{ok, Own} = paxos_kv_names:hold(own, [{on_loss, notify}]), Erase(own), held:next(own, 30000)", "{lost,erased}"},
+		{"{ok, Own} = paxos_kv_names:hold(own), Erase(own), held:next(own, 30000)", "{lost,erased}"},
 		{"{reclaimed, _} = held:next(own, 30000), ok = paxos_kv_names:unregister_name(own), held:next(own, 0)", "nothing"},
 		{"{ok, C} = held:start(c, [{on_loss, stop}]), paxos_kv_names:hold(c) =:= {error, {taken, C}}", "true"},
 		{matchesError("paxos_kv_names:hold(d, [{on_loss, ignore}])", "bad_request", "on_loss.*ignore"), "true"},

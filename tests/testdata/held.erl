@@ -23,8 +23,7 @@ next(Name, Timeout) ->
 
 init({Parent, Name, Options}) ->
     process_flag(trap_exit, lists:member(trap, Options)),
-    Defaults = [{timeout, 30000}, {on_loss, notify}],
-    {ok, {Token, _, _}} = paxos_kv_names:hold(Name, Defaults ++ (Options -- [trap, fail])),
+    {ok, {Token, _, _}} = paxos_kv_names:hold(Name, [{timeout, 30000} | Options -- [trap, fail]]),
     case lists:member(fail, Options) of
         true -> {stop, asked};
         false -> {ok, {Parent, Token}}

@@ -76,7 +76,7 @@ start(Name, Registration, #{deadline := Deadline, silence := Silence, wire := Wi
     S = #state{name = Name,
                pid = self(),
                registration = Registration,
-               on_loss = proplists:get_value(on_loss, lists:reverse(Wire), stop),
+               on_loss = proplists:get_value(on_loss, lists:reverse(Wire), notify),
                silence = Silence},
     {ok, Monitor} = gen_server:start(?MODULE, S, []),
     try gen_server:call(Monitor, hold, paxos_kv_retry:left(Deadline)) of
@@ -180,8 +180,7 @@ signal(Reason, #state{name = Name, pid = Pid, on_loss = OnLoss}) ->
             Pid ! {paxos_kv_names, Name, {lost, Reason}};
         stop ->
             paxos_kv_reaper:shut_down(Pid, {name_lost, Name, Reason}),
-            ?LOG_WARNING("paxos_kv: terminating ~p, because it may have lost its name ~0tp: ~p; "
-                         "to receive a message instead, pass the option {on_loss, notify} to hold",
+            ?LOG_WARNING("paxos_kv: terminating ~p, because it may have lost its name ~0tp: ~p",
                          [Pid, Name, Reason])
     end,
     paxos_kv_telemetry:event([name, lost], #{}, #{name => Name, pid => Pid, reason => Reason}).

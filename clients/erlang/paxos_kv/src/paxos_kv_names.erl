@@ -62,10 +62,10 @@ hold(Name) ->
 %% The option `on_loss' selects what happens as soon as the name may be lost:
 %%
 %% <ul>
-%% <li>`stop' (default): the caller receives the exit signal `{name_lost, Name, Reason}'. If it
-%% traps exits, it is killed 500 ms later, as is the rest of its supervision tree.</li>
-%% <li>`notify': the caller receives `{paxos_kv_names, Name, {lost, Reason}}'. If it gets the name
-%% back, it receives `{paxos_kv_names, Name, {reclaimed, Rev}}'.</li>
+%% <li>`notify' (default): the caller receives `{paxos_kv_names, Name, {lost, Reason}}'. If it gets
+%% the name back, it receives `{paxos_kv_names, Name, {reclaimed, Rev}}'.</li>
+%% <li>`stop': the caller receives the exit signal `{name_lost, Name, Reason}'. If it traps exits,
+%% it is killed 500 ms later, as is the rest of its supervision tree.</li>
 %% </ul>
 %%
 %% The reasons are those of paxos_kv:lost/3, whose options `timeout' and `silence' also apply. A

@@ -36,7 +36,7 @@ defmodule PaxosKV.Client.Names do
   with a `:via` name calls it in `init/1`:
 
       iex> cart = {:via, PaxosKV.Client.Names, :cart}
-      iex> init = fn -> PaxosKV.Client.Names.hold(:cart) end
+      iex> init = fn -> PaxosKV.Client.Names.hold(:cart, on_loss: :stop) end
       iex> {:ok, _} = Agent.start(init, name: cart)
       iex> {:ok, {_token, _, _}} = Agent.get(cart, & &1)
       iex> Agent.stop(cart)
@@ -44,10 +44,10 @@ defmodule PaxosKV.Client.Names do
 
   The option `:on_loss` selects what happens as soon as the name may be lost:
 
-    * `:stop` (default) - the caller receives the exit signal `{:name_lost, name, reason}`. If it
-      traps exits, it is killed 500 ms later, as is the rest of its supervision tree.
-    * `:notify` - the caller receives `{:paxos_kv_names, name, {:lost, reason}}`. If it gets the
-      name back, it receives `{:paxos_kv_names, name, {:reclaimed, rev}}`.
+    * `:notify` (default) - the caller receives `{:paxos_kv_names, name, {:lost, reason}}`. If it
+      gets the name back, it receives `{:paxos_kv_names, name, {:reclaimed, rev}}`.
+    * `:stop` - the caller receives the exit signal `{:name_lost, name, reason}`. If it traps exits,
+      it is killed 500 ms later, as is the rest of its supervision tree.
 
   The reasons are those of `PaxosKV.Client.lost/3`, whose options `:timeout` and `:silence` also
   apply. A second call replaces the first. The caller's own `unregister_name/1` is not reported. The
