@@ -45,6 +45,12 @@ var tenures = []fault{
 		one("groups.go", "if g == nil || o.deadline == 0 ||", "if g == nil || o.deadline == 0 || e != nil ||"),
 		seeds("renewals"), "an owner told the end of what holds"},
 	{"a renewed holder that is not notified of a partition",
-		one("groups.go", "	} else {\n		g.timed.Add(o)\n	}\n", "	} else {\n		o.group = nil\n	}\n"),
+		one("groups.go", "earliestDeadline(e.Ties)\n	t.list(o)\n", "earliestDeadline(e.Ties)\n	o.group = nil\n"),
 		scenario("TestRenewedHolderNotifiedInPartition"), "an owner who was not told in time"},
+	{"a holder on a spare that starts without its deadline",
+		one("deadline.go", "	return o.Deadline\n", "	return 0\n"),
+		scenario("TestHolderOnLaggingSpareIsNotifiedAtDeadline"), "the holder outlasts its deadline"},
+	{"a holder on a spare that reads no renewal",
+		one("deadline.go", "lead >= minReadLead", "false && lead >= minReadLead"),
+		scenario("TestHolderOnLaggingSpareFollowsRenewalOfMember"), "an owner told the end of what holds"},
 }

@@ -51,6 +51,9 @@ func (w *world) travel(from *incarnation, to *host, e paxos.Envelope) {
 	if _, news := e.Body.(paxos.Chosen); news && w.dropChosen {
 		return
 	}
+	if _, isInventory := e.Body.(paxos.Inventory); isInventory && w.dropInventories {
+		return
+	}
 	if _, commits := e.Body.(paxos.Commit); commits && (w.dropChosen || w.faulty && w.opt.Uncommitted && w.net.IntN(4) > 0) {
 		return
 	}

@@ -34,6 +34,9 @@ func (l *incarnation) addHolder(c *call, ties []paxos.Tie) {
 func (l *incarnation) newHolder(c *call, ties []paxos.Tie) *holder {
 	o := &holder{on: l, ties: ties, superseded: l.w.witness.replacedSince(c.key, c.rev) <= l.w.now, stops: neverAt}
 	o.Holder = confirm.MakeHolder(o, confirm.Target{Prefix: "x", Key: c.key, Rev: c.rev, Node: l.name})
+	if c.rev.Counter%4 != 0 { // the request lost has only a rev
+		o.Deadline = paxos.Deadline(ties)
+	}
 	if l.w.opt.Probes && ties[0].Kind == paxos.TieNode {
 		o.Node = ties[0].Node
 	}

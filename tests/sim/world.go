@@ -81,6 +81,8 @@ type world struct {
 	calmAt int64
 	// dropChosen drops all Chosen messages.
 	dropChosen bool
+	// dropInventories keeps the feeds from catching up.
+	dropInventories bool
 	// noErasureBefore, unless 0, is the time that the clocks of a quorum must reach before any
 	// erasure starts.
 	noErasureBefore int64
