@@ -1,12 +1,16 @@
 %% @private Determines whether the calling gen_server or gen_statem is in its callback terminate,
 %% and whether a callback has crashed before.
 %%
-%% OTP has no debug event for either, and a singleton has no debug function. But the behaviour's own
-%% function terminate keeps the class, the reason and the stack trace of the exit in its frame, and
-%% a backtrace shows them as text.
+%% A host that stops an instance with stop/1 leaves a mark in it. OTP has no debug event for any
+%% other end. But the behaviour's own function terminate keeps the class, the reason and the stack
+%% trace of the exit in its frame, and a backtrace shows them as text.
 -module(paxos_kv_entity_terminate).
 
--export([stage/0]).
+-export([stop/1,
+         stage/0]).
+
+-export([mark/1,
+         on_event/3]).
 
 -export_type([stage/0]).
 
@@ -16,9 +20,35 @@
 %% The maximum length of a reason, and of a stack trace, in the text of a cause.
 -define(MAX_TEXT, 200).
 
-%% @doc Only the slower backtrace has all frames of a deep stack.
+%% @doc Makes Server run terminate between two callbacks, with the reason shutdown. Another message
+%% can arrive between these requests, so each callback removes the mark.
+-spec stop(Server :: pid()) -> ok.
+stop(Server) ->
+    ok = paxos_kv_entity_delivery:install(Server, ?MODULE, fun ?MODULE:on_event/3, none),
+    ok = paxos_kv_entity_process:send_system(Server, {replace_state, fun ?MODULE:mark/1}),
+    paxos_kv_entity_process:send_system(Server, {terminate, shutdown}).
+
+-spec mark(State) -> State.
+mark(State) ->
+    _ = put(?MODULE, stopping),
+    State.
+
+-spec on_event(none, Event :: term(), Name :: term()) -> none.
+on_event(none, _, _) ->
+    _ = erase(?MODULE),
+    none.
+
 -spec stage() -> stage().
 stage() ->
+    case get(?MODULE) of
+        stopping ->
+            stopping;
+        undefined ->
+            read_stack()
+    end.
+
+%% Only the slower backtrace has all frames of a deep stack.
+read_stack() ->
     {_, Stack} = process_info(self(), current_stacktrace),
     Modules = [gen_server, gen_statem, proc_lib],
     case [Name || {Module, Name, _, _} <- Stack, lists:member(Module, Modules)] of

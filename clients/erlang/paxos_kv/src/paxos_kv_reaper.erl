@@ -139,7 +139,7 @@ signal(Root, {exit, Reason}) ->
     true = exit(Root, Reason),
     ok;
 signal(Root, terminate) ->
-    paxos_kv_entity_process:send_system(Root, {terminate, shutdown});
+    paxos_kv_entity_terminate:stop(Root);
 signal(_, none) ->
     ok.
 

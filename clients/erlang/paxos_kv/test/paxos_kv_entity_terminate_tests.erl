@@ -77,6 +77,19 @@ stop_between_callbacks_test_() ->
     [?_assertEqual(stopping, stage(Behaviour, fun(Pid) -> sys:terminate(Pid, shutdown) end))
      || Behaviour <- [gen_server, gen_statem]].
 
+stop_by_host_test_() ->
+    [?_assertEqual(stopping, stage(Behaviour, fun paxos_kv_entity_terminate:stop/1))
+     || Behaviour <- [gen_server, gen_statem]].
+
+%% The test receives the requests of a stop, and passes them on with a crash before the last one.
+crash_during_stop_by_host_test_() ->
+    Interleave = fun(Pid) ->
+                     ok = paxos_kv_entity_terminate:stop(self()),
+                     [Install, Mark, Stop] = [receive {system, _, _} = M -> M end || _ <- [1, 2, 3]],
+                     [Pid ! Message || Message <- [Install, Mark, fun(_) -> exit(shutdown) end, Stop]]
+                 end,
+    [?_assertMatch({crashed, _}, stage(Behaviour, Interleave)) || Behaviour <- [gen_server, gen_statem]].
+
 exit_of_parent_test_() ->
     [fun() ->
          {ok, Pid} = Behaviour:start_link(?MODULE, {Behaviour, self()}, []),
