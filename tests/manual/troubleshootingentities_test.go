@@ -16,7 +16,7 @@ func TestQuotedMessagesOfEntitiesExist(t *testing.T) {
 	var literals []string
 	for _, pattern := range []string{
 		"entity/*.go", "internal/entities/hosting/*.go", "internal/store/entitykey/*.go", "term/errors.go",
-		"term/into_argument.go",
+		"term/into_argument.go", "internal/entities/statemerge/*.go",
 		"clients/erlang/paxos_kv/src/*.erl",
 	} {
 		files, err := filepath.Glob(filepath.Join(root, pattern))
