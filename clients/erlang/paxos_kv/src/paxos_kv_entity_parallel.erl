@@ -4,6 +4,8 @@
 
 -export([each/2]).
 
+-export([work/3]).
+
 -type result() :: ok | {error, term()}.
 
 %% The maximum number of requests at a time.
@@ -28,10 +30,15 @@ each(Fun, Items) ->
 
 %% The link ends the requests of a caller that is killed.
 start(Fun, Share) ->
-    Caller = self(),
-    Work = fun() -> finish(Caller, until_error(Fun, Share)) end,
-    {_, Monitor} = paxos_kv_spawn:await(fun() -> spawn_opt(Work, [link, monitor]) end),
+    Spawn = fun() -> spawn_opt(?MODULE, work, [self(), Fun, Share], [link, monitor]) end,
+    {_, Monitor} = paxos_kv_spawn:await(Spawn),
     Monitor.
+
+-spec work(Caller :: pid(), fun((Item) -> result()), [Item]) -> no_return().
+work(Caller, Fun, Share) ->
+    Result = until_error(Fun, Share),
+    true = unlink(Caller),
+    exit({done, Result}).
 
 until_error(_, []) ->
     ok;
@@ -42,11 +49,6 @@ until_error(Fun, [Item | Others]) ->
         Error ->
             Error
     end.
-
--spec finish(pid(), result()) -> no_return().
-finish(Caller, Result) ->
-    true = unlink(Caller),
-    exit({done, Result}).
 
 await(Monitor) ->
     receive
