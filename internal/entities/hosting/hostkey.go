@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// bucketTimeout is how long a host waits for the default bucket before it logs an error. A later
-	// child of its supervisor may start the bucket.
+	// bucketTimeout is how long a host waits for the default bucket before it logs an error. A
+	// later child of its supervisor may start the bucket.
 	bucketTimeout = 10 * time.Second
 	// lastingErrorDelay is the time between two attempts that fail with one of lastingLockErrors.
 	lastingErrorDelay = time.Second
@@ -82,7 +82,8 @@ func (h *Host) lock(value etf.Term) (*hostKey, error) {
 }
 
 // backOffAfter follows a failed attempt to get the host key, and reports false if the drain has
-// begun. A host outlasts every such error, because its exits could make its supervisor stop the store.
+// begun. A host outlasts every such error, because its exits could make its supervisor stop the
+// store.
 func (h *Host) backOffAfter(err error) bool {
 	isLasting := slices.ContainsFunc(lastingLockErrors, func(lasting error) bool { return errors.Is(err, lasting) })
 	if !isLasting || errors.Is(err, status.ErrIndeterminate) || h.active.Err() != nil || h.store.Driver.IsStopped() {

@@ -1,5 +1,5 @@
-%% @private Slows down a sender whose casts outpace their entity, and refuses none. Calls wait behind
-%% a backlog, and a crash loses it, so it should fit in half of the shutdown time.
+%% @private Slows down a sender whose casts outpace their entity, and refuses none. Calls wait
+%% behind a backlog, and a crash loses it, so it should fit in half of the shutdown time.
 %%
 %% The slot estimates the excess, and returns it in the acknowledgement. The sender then waits.
 -module(paxos_kv_entity_pacing).
