@@ -8,7 +8,7 @@ import (
 	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 )
 
-// This file has the rules by which a termfmt.Elixir and a termfmt.Nullable differ from other values.
+// This file has the rules by which termfmt.Elixir and termfmt.Nullable differ from other values.
 
 const elixirNil, erlangUndefined = etf.Atom("nil"), etf.Atom("undefined")
 

@@ -175,7 +175,8 @@ func parseEntityArgs(action *entityAction, args []string) (parsed entityArgs, er
 		return parsed, err
 	}
 	if action != nil && action.flag == "retry" && len(args) == 1 {
-		if parsed.ticket, err = parseTicket(args[0]); err == nil {
+		parsed.ticket, err = parseTicket(args[0])
+		if err == nil {
 			parsed.hasTicket = true
 			return parsed, nil
 		}

@@ -73,8 +73,8 @@ var errorOf = map[verdict]error{
 // outcome is the reply of a host.
 type outcome struct {
 	verdict verdict
-	// value belongs to succeeded, owner to moved, text to startFailed and badRequest, and obstacle to
-	// obstructed.
+	// value belongs to succeeded, owner to moved, text to startFailed and badRequest, and obstacle
+	// to obstructed.
 	value    term.Raw
 	owner    etf.Pid
 	text     string

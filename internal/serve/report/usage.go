@@ -30,8 +30,8 @@ func (u *usage) add(bucketName string, key term.Raw, size int64) {
 	}
 }
 
-// belongsToEntity reports whether a key is that of a record, a message, a receipt, a timer or stored
-// casts. Each has the kind as its second element.
+// belongsToEntity reports whether a key is that of a record, a message, a receipt, a timer or
+// stored casts. Each has the kind as its second element.
 func belongsToEntity(key term.Raw) bool {
 	return entitykey.IsRecordKey(key) || entitykey.IsMessageKey(key) || entitykey.IsReceiptKey(key) ||
 		entitykey.IsRejectedKey(key) || entitykey.IsTimerKey(key) || entitykey.IsChunkKey(key)

@@ -16,7 +16,7 @@ type Role uint8
 const (
 	Ordinary Role = iota
 	EntityRecord
-	// Message is work that a restore could repeat: a pending or a rejected message, or stored casts.
+	// Message is work that a restore can repeat: a pending or rejected message, or stored casts.
 	Message
 	Receipt
 	// TimerIndex lists a message as a timer. It cannot be rebuilt, and has no effect on its own.

@@ -10,11 +10,11 @@ import (
 	"github.com/paxoskv/paxoskv/term"
 )
 
-// A host deletes stored casts before it runs them, but in no transaction with the state. So a backup
-// reads them after all other keys. Those that still exist then have had no effect on a saved state,
-// and a restore cannot repeat them.
+// A host deletes stored casts before it runs them, but in no transaction with the state. So a
+// backup reads them after all other keys. Those that still exist then have had no effect on a saved
+// state, and a restore cannot repeat them.
 
-// deferCasts records a key of the default bucket if it has stored casts, and reports whether it does.
+// deferCasts records a key of the default bucket if it has stored casts, and reports that.
 func (saved *references) deferCasts(key any) bool {
 	canonical, _ := term.Key(key) // it is a stored key
 	if !entitykey.IsChunkKey(canonical) {

@@ -35,7 +35,7 @@ type Failing struct {
 	Kind etf.Atom
 	ID   string
 	entitykey.Failure
-	// NextAttempt is in Unix milliseconds. It is 0 for a message that is rejected or cannot be read.
+	// NextAttempt is in Unix milliseconds. It is 0 for a rejected or unreadable message.
 	NextAttempt int64
 	// Ticket is nil for an alarm. Method is the atom with which the request of a message begins.
 	Ticket *entitykey.Ticket
