@@ -35,7 +35,8 @@ func full() status.Report {
 		Backlogs: []status.Backlog{{Kind: "orders", Pending: 9, Due: 3, Failing: 2, DueAge: 70, FailingAge: 80}},
 		Alarms: []status.Backlog{{Kind: "orders", Oldest: status.WorkItem{ID: `"ë"`},
 			Failed: status.WorkItem{ID: `"ë"…`, Error: `"no"`, Failures: 3, Node: "b@h", FailedAt: 1 << 42}}},
-		Singletons: []status.Singleton{{Name: "clock", Node: "b@h"}}, MoreSingletons: 1, DescribesWork: true, Counting: true,
+		FailingSingletons: []status.FailingSingleton{{Name: "mailer", HasCrashed: true, Last: status.WorkItem{Error: "panic", Failures: 3}}},
+		Singletons:        []status.Singleton{{Name: "clock", Node: "b@h"}}, MoreSingletons: 1, DescribesWork: true, Counting: true,
 		Replacement: status.Replacement{Epoch: 7, Old: []string{"c@h"}, New: []string{"b@h"}, At: 1 << 42},
 
 		EntityHosts: []status.EntityHost{{Kind: "accounts", Node: "node2@127.0.0.1", State: "draining"}}, MoreEntityHosts: 2,
