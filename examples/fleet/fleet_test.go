@@ -151,7 +151,7 @@ func TestCommandsOfGuideWork(t *testing.T) {
 	}))
 
 	// The process registers again after it has lost its lock.
-	erlang.Eval("{monitors, [{process, Lock}]} = process_info(Third, monitors), exit(Lock, kill)")
+	erlang.Eval(`{ok, _, Held} = paxos_kv:get(<<"d3">>, [{bucket, devices}, rev]), ok = paxos_kv:delete(<<"d3">>, Held, [{bucket, devices}])`)
 	erlang.Eval(`receive {paxos_kv, Watch, {departed, <<"d3">>, _, _, _}} -> ok end`)
 	for range 2 {
 		erlang.Eval(`receive {paxos_kv, Watch, {arrived, <<"d3">>, _, #{pid := Third}, _}} -> ok end`)

@@ -3,6 +3,7 @@ defmodule PaxosKV.Client.CrashesTest do
 
   alias PaxosKV.Client.{Isolate, Singleton}
 
+  @moduletag :cluster
   @moduletag :capture_log
 
   # Fails at the place that its agent names, and reports each attempt.

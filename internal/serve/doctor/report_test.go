@@ -74,7 +74,7 @@ func normal(r status.Report) status.Report {
 		r.Usage = status.Census{Buckets: []status.Group{}, Prefixes: []status.Group{}, Kinds: []status.Group{}, Rejected: []status.Group{}}
 		r.EntityHosts, r.Unhosted, r.Files = []status.EntityHost{}, []status.Number{}, []status.File{}
 		r.WithoutState = []string{}
-		r.Alarms, r.Singletons = []status.Backlog{}, []status.Singleton{}
+		r.Alarms, r.Singletons, r.FailingSingletons = []status.Backlog{}, []status.Singleton{}, []status.FailingSingleton{}
 		r.Replacement = status.Replacement{Old: []string{}, New: []string{}}
 		r.Backlogs, r.Damage.LostKeys = []status.Backlog{}, []string{}
 		r.Budgets, r.Sessions, r.UnknownBuckets = []status.Budget{}, []status.Number{}, []status.UnknownBucket{}
