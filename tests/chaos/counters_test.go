@@ -43,7 +43,7 @@ type counters struct {
 	*workload
 	// erlang are the Erlang hosts, if the run has Erlang.
 	erlang []*erlangHost
-	// drawsUnsaved is false if hosts of the last release run, which lack the requests without a save.
+	// drawsUnsaved is false beside hosts of the last release, which lack those requests.
 	drawsUnsaved bool
 	// faultsEnd is when the last fault of a host must be over.
 	faultsEnd time.Time

@@ -96,7 +96,8 @@ func (w *world) pickStaleEntities(n *cluster.Node) (entities []staleEntity) {
 	}
 	add := func(e staleEntity, host string, among []string, id func(int) string) {
 		for i, left := 0, staleEntities; left > 0; i++ {
-			if e.id = id(i); placement.Host(among, e.id) == host {
+			e.id = id(i)
+			if placement.Host(among, e.id) == host {
 				entities, left = append(entities, e), left-1
 			}
 		}
