@@ -39,7 +39,9 @@ func TestEntityCommandHandlesRejectedMessagesAndTimersWithoutHosts(t *testing.T)
 		t.Helper()
 		return cluster.OnFirst(t, c, status, "", append([]string{"entity"}, args...)...)
 	}
-	keys := func(prefix string) string { return cluster.OnFirst(t, c, 0, "", "keys", "--prefix", prefix, "-o", "json") }
+	keys := func(prefix string) string {
+		return cluster.OnFirst(t, c, 0, "", "keys", "--prefix", prefix, "-o", "json")
+	}
 	later := time.Now().Add(time.Hour)
 	retried, dropped := ticketAt("orders", "ann", 1), ticketAt("orders", "ann", 2)
 	timer, droppedTimer := ticketAt("rooms", "1", later.UnixMilli()), ticketAt("rooms", "2", later.UnixMilli())

@@ -93,7 +93,11 @@ func (in *Instance) sendConfirmed() {
 // dropUnconfirmed discards the replies of an instance that is stale or gone.
 func (in *Instance) dropUnconfirmed() {
 	for _, r := range in.unconfirmed {
-		in.host.answer(r.request, outcome{verdict: indeterminate})
+		v := indeterminate
+		if r.request.Op == Start { // it has run no handler, so its caller may ask the successor
+			v = unavailable
+		}
+		in.host.answer(r.request, outcome{verdict: v})
 	}
 	in.entity.mandate.countUnconfirmed(-len(in.unconfirmed))
 	in.unconfirmed = nil
