@@ -12,8 +12,8 @@ import (
 )
 
 // guarded wraps the behavior of a user's process, so that every failure is an exit. ergo never
-// removes a process whose Init has returned an error, and blocks the spawner forever if a supervisor
-// cannot start a child.
+// removes a process whose Init has returned an error, and blocks the spawner forever if a
+// supervisor cannot start a child.
 type guarded struct {
 	inner   gen.ProcessBehavior
 	process gen.Process

@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -96,8 +95,9 @@ func (r *isolation) children() []gen.Process {
 func (r *isolation) start() {
 	r.startedAt = time.Now()
 	ergoext.AwaitName(r.p, r.spec.Name) // the spawn reports a name that is still in use
-	var err error
-	if r.child, err = spawnGuarded(r.p, r.spec); err != nil {
+	child, err := spawnGuarded(r.p, r.spec)
+	r.child = child
+	if err != nil {
 		r.backOff(err.Error(), "")
 	}
 }
@@ -105,16 +105,13 @@ func (r *isolation) start() {
 func (r *isolation) backOff(reason, stack string) {
 	r.delay = lifecycle.NextDelay(r.delay, lifecycle.Crashed, time.Since(r.startedAt))
 	r.child, r.restart = nil, time.After(r.delay/2+rand.N(r.delay))
-	log := slog.Default()
-	if store, err := bucket.OfProcess(r.p); err == nil && store.Driver.IsStopped() {
-		return // that explains the exit
-	} else if err == nil {
-		log = store.Driver.Logger()
+	store, err := bucket.OfProcess(r.p)
+	if err != nil || store.Driver.IsStopped() || !r.p.IsAlive() {
+		return // the node, the store or the supervisor has stopped, which explains the exit
 	}
+	log := store.Driver.Logger()
 	if stack != "" {
 		log = log.With("stack", stack)
 	}
-	if r.p.IsAlive() {
-		log.Error("an isolated child has exited, and restarts after a backoff", "child", describeChild(r.spec), "reason", reason)
-	}
+	log.Error("an isolated child has exited, and restarts after a backoff", "child", describeChild(r.spec), "reason", reason)
 }

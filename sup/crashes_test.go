@@ -60,8 +60,8 @@ func (e *fieldError) Error() string { return e.text }
 type buggy struct {
 	gen.Server
 	bug *bug
-	// handlesOne makes it ignore all messages but the first. Directly below a gen.Supervisor, ergo may
-	// block a process forever after three failed callbacks.
+	// handlesOne makes it ignore all messages but the first. Directly below a gen.Supervisor, ergo
+	// may block a process forever after three failed callbacks.
 	handlesOne bool
 }
 

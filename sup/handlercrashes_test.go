@@ -24,7 +24,8 @@ func (f fragile) MarshalText() ([]byte, error) {
 }
 
 func (f *fragile) UnmarshalText(text []byte) error {
-	if f.place = string(text); f.place == "decoder" {
+	f.place = string(text)
+	if f.place == "decoder" {
 		panic("bad value")
 	}
 	return nil

@@ -18,8 +18,9 @@ import (
 // stop the quorum, without which the value cannot be corrected.
 //
 // After each exit or failed start of child, for any reason, Isolate logs the cause and starts it
-// again. The delay begins at 0.1 s and doubles to 5 s, until child has run for 5 s. The supervisor's
-// start waits for the first attempt, and continues if that fails. child stops with the supervisor.
+// again. The delay begins at 0.1 s and doubles to 5 s, until child has run for 5 s. The
+// supervisor's start waits for the first attempt, and continues if that fails. child stops with the
+// supervisor.
 func Isolate(child gen.SupervisorChildSpec) gen.SupervisorChildSpec {
 	return gen.SupervisorChildSpec{Child: actors.Isolate(child)}
 }

@@ -56,7 +56,8 @@ func (s *stopOnce) HandleInfo(p *gen.ServerProcess, message etf.Term) gen.Server
 	return s.run(func() gen.ServerStatus { return s.ServerBehavior.HandleInfo(p, message) })
 }
 
-// HandleDirect implements gen.ServerBehavior. Its status is a reply, so only a panic ends the process.
+// HandleDirect implements gen.ServerBehavior. Its status is a reply, so only a panic ends the
+// process.
 func (s *stopOnce) HandleDirect(p *gen.ServerProcess, ref etf.Ref, message any) (reply any, status gen.DirectStatus) {
 	status = gen.DirectStatusIgnore
 	_ = s.run(func() gen.ServerStatus {

@@ -163,7 +163,8 @@ type Report struct {
 	// MoreSingletons is the number that did not fit.
 	Singletons     []Singleton `etf:"singletons" json:"singletons,omitempty"`
 	MoreSingletons int         `etf:"more_singletons" json:"more_singletons,omitempty"`
-	// FailingSingletons lists the first singletons that keep failing, by name. It is as old as Keys.
+	// FailingSingletons lists the first singletons that keep failing, by name. It is as old as
+	// Keys.
 	FailingSingletons []FailingSingleton `etf:"failing_singletons" json:"failing_singletons,omitempty"`
 	// Counting reports that a census is running, which will update Keys.
 	Counting bool `etf:"counting" json:"counting,omitempty"`

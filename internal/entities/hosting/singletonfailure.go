@@ -13,12 +13,12 @@ import (
 	"github.com/paxoskv/paxoskv/internal/store/entitykey"
 )
 
-// Each failure of a singleton leaves a key, which the members count for the doctor. The key expires,
-// and is tied to the keeper, so nothing has to delete it after a recovery or a removal.
+// Each failure of a singleton leaves a key, which the members count for the doctor. The key
+// expires, and is tied to the keeper, so nothing has to delete it after a recovery or a removal.
 
 const (
-	// minFailureTTL covers status.PersistentFailures of the longest backoff, and maxFailureTTL bounds
-	// the time for which a failure counts.
+	// minFailureTTL covers status.PersistentFailures of the longest backoff, and maxFailureTTL
+	// bounds the time for which a failure counts.
 	minFailureTTL, maxFailureTTL = 25 * time.Second, 15 * time.Minute
 	// failureTimeout limits the put of a failure.
 	failureTimeout = 5 * time.Second
@@ -27,8 +27,9 @@ const (
 	slowStartCause = "the start has not returned within 1 min"
 )
 
-// recordFailure puts the key of a failure in the background. ran is the duration of the attempt. The
-// key outlasts several such attempts, so that a singleton that always fails late is reported too.
+// recordFailure puts the key of a failure in the background. ran is the duration of the attempt.
+// The key outlasts several such attempts, so that a singleton that always fails late is reported
+// too.
 func (h *Host) recordFailure(isCrash bool, cause string, ran time.Duration) {
 	b := h.store.Bucket(bucket.DefaultBucket)
 	if b == nil {
