@@ -1,11 +1,13 @@
 package actors
 
 import (
+	"log/slog"
 	"math/rand/v2"
 	"time"
 
 	"github.com/ergo-services/ergo/etf"
 	"github.com/ergo-services/ergo/gen"
+	"github.com/ergo-services/ergo/node"
 
 	"github.com/paxoskv/paxoskv/internal/base/ergoext"
 	"github.com/paxoskv/paxoskv/internal/entities/hosting/lifecycle"
@@ -105,11 +107,17 @@ func (r *isolation) start() {
 func (r *isolation) backOff(reason, stack string) {
 	r.delay = lifecycle.NextDelay(r.delay, lifecycle.Crashed, time.Since(r.startedAt))
 	r.child, r.restart = nil, time.After(r.delay/2+rand.N(r.delay))
-	store, err := bucket.OfProcess(r.p)
-	if err != nil || store.Driver.IsStopped() || !r.p.IsAlive() {
-		return // the node, the store or the supervisor has stopped, which explains the exit
+	var store *bucket.Store
+	if n, ok := r.p.Env(node.EnvKeyNode).(node.Node); ok {
+		store = bucket.OfNode(n)
 	}
-	log := store.Driver.Logger()
+	if !r.p.IsAlive() || store != nil && store.Driver.IsStopped() && store.Driver.OwnsNode() {
+		return // the supervisor or the node is stopping, which explains the exit
+	}
+	log := slog.Default()
+	if store != nil {
+		log = store.Driver.Logger()
+	}
 	if stack != "" {
 		log = log.With("stack", stack)
 	}
