@@ -222,7 +222,7 @@ defmodule PaxosKV.ClientTest do
     first = Agent.get(via, & &1)
     Process.exit(GenServer.whereis(via), :kill)
     assert eventually(fn -> GenServer.whereis(via) != nil end)
-    assert Agent.get(via, & &1) == first
+    assert Agent.get(via, & &1) > first
     assert %{id: {:paxos_kv_singleton, Agent}} = Singleton.child_spec(child: child)
   end
 
