@@ -24,10 +24,11 @@ func newLaggingLease(t *testing.T, seed uint64) (s *holderScenario, put *call, d
 // requireNoticeBy runs until all clocks have passed a deadline. holder.onLoss reports an early
 // notice.
 func (s *holderScenario) requireNoticeBy(deadline int64) {
-	require.True(s.t, s.await(progressTimeout, func() bool {
+	hasPassed := s.await(progressTimeout, func() bool {
 		return !slices.ContainsFunc(s.hosts, func(h *host) bool { return !s.clockReached(h, deadline+2) })
-	}))
+	})
 	require.Nil(s.t, s.violation, "seed %d", s.opt.Seed)
+	require.True(s.t, hasPassed, "seed %d", s.opt.Seed)
 	require.True(s.t, s.holders[0].notified, "seed %d: the holder outlasts its deadline", s.opt.Seed)
 }
 
