@@ -2,7 +2,8 @@
 %% instance, so it reads no other messages and leaves none, even if it traps exits.
 -module(paxos_kv_entity_parallel).
 
--export([each/2]).
+-export([each/2,
+         map/2]).
 
 -export([work/3]).
 
@@ -17,16 +18,28 @@
 each(Fun, [Item]) ->
     Fun(Item);
 each(Fun, Items) ->
-    Shares = maps:groups_from_list(fun({N, _}) -> N rem ?MAX_WORKERS end,
-                                   fun({_, Item}) -> Item end,
-                                   lists:enumerate(Items)),
-    Monitors = [start(Fun, Share) || Share <- maps:values(Shares)],
-    case [Error || {error, _} = Error <- lists:map(fun await/1, Monitors)] of
+    case [Error || {error, _} = Error <- run(fun(Share) -> until_error(Fun, Share) end, Items)] of
         [] ->
             ok;
         [First | _] ->
             First
     end.
+
+%% @doc Like lists:map/2. The caller must not trap exits, so that it exits with a failed call.
+-spec map(fun((Item) -> Result), [Item]) -> [Result].
+map(Fun, [Item]) ->
+    [Fun(Item)];
+map(Fun, Items) ->
+    lists:append(run(fun(Share) -> lists:map(Fun, Share) end, Items)).
+
+%% Returns the results of Fun for consecutive shares of the items, in their order.
+run(Fun, Items) ->
+    Size = ceil(length(Items) / ?MAX_WORKERS),
+    Shares = maps:groups_from_list(fun({N, _}) -> (N - 1) div Size end,
+                                   fun({_, Item}) -> Item end,
+                                   lists:enumerate(Items)),
+    Monitors = [start(Fun, Share) || {_, Share} <- lists:keysort(1, maps:to_list(Shares))],
+    lists:map(fun await/1, Monitors).
 
 %% The link ends the requests of a caller that is killed.
 start(Fun, Share) ->
@@ -34,9 +47,9 @@ start(Fun, Share) ->
     {_, Monitor} = paxos_kv_spawn:await(Spawn),
     Monitor.
 
--spec work(Caller :: pid(), fun((Item) -> result()), [Item]) -> no_return().
+-spec work(Caller :: pid(), fun(([Item]) -> term()), [Item]) -> no_return().
 work(Caller, Fun, Share) ->
-    Result = until_error(Fun, Share),
+    Result = Fun(Share),
     true = unlink(Caller),
     exit({done, Result}).
 

@@ -26,7 +26,7 @@ read(Keys) ->
             lists:map(fun to_result/1, Revs);
         %% Nodes before release 0.8 lack the request. Any other error may concern only one key.
         {error, _} ->
-            lists:map(fun read_one/1, Keys)
+            paxos_kv_entity_parallel:map(fun read_one/1, Keys)
     end.
 
 to_result(none) ->
