@@ -41,7 +41,7 @@ func TestErlangCacheDropsStaleNames(t *testing.T) {
 		require.Equal(t, "undefined", b.Eval("(fun(P) -> %s end)(paxos_kv_cached:whereis_name(moved)), paxos_kv_cached:whereis_name(moved)", free))
 	}
 
-	// A singleton restarts without a change of its key, so only the monitor detects that.
+	// The restart of a singleton ends its cached pid.
 	beam.AwaitEval(t, b, "Cached({paxos_kv_singleton, single})", "true")
 	b.Eval("First = paxos_kv_cached:whereis_name({paxos_kv_singleton, single}), exit(First, kill)")
 	beam.AwaitEval(t, b, "Cached({paxos_kv_singleton, single}) andalso paxos_kv_cached:whereis_name({paxos_kv_singleton, single}) =/= First", "true")

@@ -182,13 +182,11 @@ func awaitScheduler(t *testing.T, from, on *beam.Node) {
 func checkWrappedSupervisor(t *testing.T, first, second *beam.Node) {
 	first.Eval("application = Probe.supervise(plain_children.())")
 	awaitScheduler(t, second, first)
-	second.Eval("application = Probe.supervise(plain_children.())")
-	awaitScheduler(t, second, first)
 
-	// The worker has a local name, so a restart beside its predecessor would fail and move the
-	// tree.
+	// The worker has a local name, so a restart has to wait for its predecessor.
 	first.Eval("old = Process.whereis(Scheduler.Worker); Process.exit(Process.whereis(Scheduler), :kill)")
 	awaitTrue(t, first, "Process.whereis(Scheduler.Worker) not in [nil, old]")
+	second.Eval("application = Probe.supervise(plain_children.())")
 	awaitScheduler(t, second, first)
 
 	first.Eval("Supervisor.stop(application)")

@@ -184,6 +184,8 @@ handle_call({get, Key, Options}, _, #store{keys = Keys} = S) ->
         #{Key := {Value, _, Rev}} -> {reply, with_rev(Value, Rev, Options), S};
         #{} -> {reply, {error, not_found}, S}
     end;
+handle_call({quorum_time, _}, _, #store{} = S) ->
+    {reply, {ok, os:system_time(microsecond), os:system_time(microsecond)}, S};
 handle_call({time_left, _, _, _}, _, #store{} = S) ->
     {reply, {ok, infinity}, S};
 handle_call({watch, Pid}, _, #store{watchers = Pids} = S) ->
