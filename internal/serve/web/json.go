@@ -83,7 +83,7 @@ func (s *jsonStream) object(v reflect.Value) {
 	separator := ""
 	for i := range v.NumField() {
 		name, option, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
-		if (option == "omitempty" || option == "omitzero") && v.Field(i).IsZero() {
+		if name == "-" || (option == "omitempty" || option == "omitzero") && v.Field(i).IsZero() {
 			continue
 		}
 		s.write(separator + `"` + name + `":`)
