@@ -286,6 +286,8 @@ func (m *Machine) stepReleasing(e Event, now time.Duration) Action {
 	switch {
 	case e != Released:
 		return None
+	case m.keepsCasts(): // they could be neither stored nor sent
+		return m.claim(now)
 	case m.evicted, m.Once:
 	case m.dismissed:
 		return m.claim(now)
