@@ -7,11 +7,11 @@ import (
 )
 
 // Isolate returns a supervisor child that runs child, and keeps its failures from the supervisor.
-// Use it for your own actors, or their supervisor, in a tree that also has Cluster or a Bucket:
+// Use it for each of your own children in a tree that also has Cluster or a Bucket:
 //
 //	{Child: sup.Cluster(options)},
 //	{Child: sup.Bucket("")},
-//	sup.Isolate(gen.SupervisorChildSpec{Child: &workers{}}),
+//	sup.Isolate(gen.SupervisorChildSpec{Child: &watcher{}}),
 //
 // A supervisor that exceeds its restart intensity kills all its children, and in a permanent
 // application it then stops the node. One bad value that crashes an actor on every node would thus

@@ -27,37 +27,23 @@ type supervisor struct {
 	store sup.Options
 }
 
-var strategy = gen.SupervisorStrategy{
-	Type:      gen.SupervisorStrategyOneForOne,
-	Restart:   gen.SupervisorStrategyRestartPermanent,
-	Intensity: 5,
-	Period:    10,
-}
-
 func (s *supervisor) Init(...etf.Term) (gen.SupervisorSpec, error) {
 	return gen.SupervisorSpec{
-		Strategy: strategy,
+		Strategy: gen.SupervisorStrategy{
+			Type:      gen.SupervisorStrategyOneForOne,
+			Restart:   gen.SupervisorStrategyRestartPermanent,
+			Intensity: 5,
+			Period:    10,
+		},
 		Children: []gen.SupervisorChildSpec{
 			{Child: sup.Cluster(s.store)},  // once for each node
 			{Child: sup.Bucket("")},        // the default bucket, for entities and singletons
 			{Child: sup.Bucket("devices")}, // the registry
-			sup.Isolate(gen.SupervisorChildSpec{Child: &workers{}}),
-		},
-	}, nil
-}
-
-// workers supervises the code of the application.
-type workers struct{ gen.Supervisor }
-
-func (*workers) Init(...etf.Term) (gen.SupervisorSpec, error) {
-	return gen.SupervisorSpec{
-		Strategy: strategy,
-		Children: []gen.SupervisorChildSpec{
-			histories.Host(),
-			sup.Singleton(etf.Atom("scheduler"), func(uint64) gen.SupervisorChildSpec {
+			sup.Isolate(histories.Host()),
+			sup.Isolate(sup.Singleton(etf.Atom("scheduler"), func(uint64) gen.SupervisorChildSpec {
 				return gen.SupervisorChildSpec{Child: &scheduler{}}
-			}),
-			{Name: "connections", Child: &connections{}},
+			})),
+			sup.Isolate(gen.SupervisorChildSpec{Name: "connections", Child: &connections{}}),
 		},
 	}, nil
 }

@@ -49,6 +49,17 @@ defmodule PaxosKV.Client.CrashesTest do
     end
   end
 
+  test "an isolated child that keeps failing stops no sibling" do
+    bug = start_supervised!({Agent, fn -> :event end})
+    test = self()
+    sibling = {Agent, fn -> send(test, {:sibling, self()}) end}
+    start_supervised!({Isolate, [sibling, {Buggy, {bug, test}}]})
+
+    assert_receive {:sibling, process}, 60_000
+    for _ <- 1..5, do: assert_receive(:failing, 60_000)
+    assert Process.alive?(process)
+  end
+
   defp wrap(Singleton, child), do: {Singleton, name: make_ref(), child: child}
   defp wrap(Isolate, child), do: {Isolate, [child]}
 end
