@@ -72,7 +72,7 @@ func DecodeInto(b []byte, v any) error {
 }
 
 // conventions selects the rules of the types of termfmt with the same names.
-type conventions struct{ nullable, elixir, argument bool }
+type conventions struct{ nullable, elixir, argument, exact bool }
 
 // unwrapTarget returns the pointer in an argument of DecodeInto, and the rules for it.
 func unwrapTarget(v any) (any, conventions) {
@@ -82,7 +82,11 @@ func unwrapTarget(v any) (any, conventions) {
 	case termfmt.Elixir:
 		return wrapped.Value, conventions{nullable: true, elixir: true}
 	case termfmt.Argument:
-		return wrapped.Value, conventions{nullable: true, elixir: true, argument: true}
+		return wrapped.Value, conventions{nullable: true, elixir: true, argument: true, exact: true}
+	case termfmt.Exact:
+		pointer, rules := unwrapTarget(wrapped.Value)
+		rules.exact = true
+		return pointer, rules
 	}
 	return v, conventions{}
 }
@@ -163,6 +167,9 @@ func (c *converter) intoAs(v reflect.Value, p, encodedAs *plan, t part) error {
 		v.SetBool(b)
 	default:
 		ok = c.intoNumber(v, t)
+		if ok && c.exact && v.CanFloat() {
+			return c.checkExact(v, t)
+		}
 	}
 	if !ok {
 		return misfit(v, c.value(t))

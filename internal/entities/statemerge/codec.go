@@ -27,11 +27,14 @@ const (
 func (m Mode) Encode(v any) (term.Raw, error) { return term.Encode(m.Wrap(v)) }
 
 // Decode is term.DecodeInto in this mode.
-func (m Mode) Decode(raw term.Raw, v any) error {
+func (m Mode) Decode(raw term.Raw, v any) error { return term.DecodeInto(raw, m.target(v)) }
+
+// target returns the argument of term.DecodeInto for the pointer v.
+func (m Mode) target(v any) any {
 	if m == Plain {
-		return term.DecodeInto(raw, termfmt.Nullable{Value: v})
+		return termfmt.Nullable{Value: v}
 	}
-	return term.DecodeInto(raw, m.Wrap(v))
+	return m.Wrap(v)
 }
 
 // Wrap returns a value that package term treats as v in this mode.

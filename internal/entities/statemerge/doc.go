@@ -8,9 +8,9 @@
 // together. The result loads as the new state, whatever was stored. The time is linear in the size
 // of the state, except that a part may be compared once for each list or struct that contains it.
 //
-// load.go has the checks of a load, and schema.go the migrations. [Codec] decides whether a save
-// merges. merge.go and structure.go have the walk, list.go finds the predecessors of list elements,
-// moves.go finds the structs that may have moved without their unknown fields, and position.go has
-// what is known about each part of the state's type. loadable.go refuses a state that the next
-// instance could not load.
+// load.go has the checks of a load, zero.go the values that a raised version drops, and schema.go
+// the migrations. [Codec] decides whether a save merges. merge.go and structure.go have the walk,
+// list.go finds the predecessors of list elements, moves.go finds the structs that may have moved
+// without their unknown fields, and position.go has what is known about each part of the state's
+// type. loadable.go refuses a state that the next instance could not load.
 package statemerge

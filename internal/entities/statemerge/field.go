@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ergo-services/ergo/etf"
-
 	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
@@ -42,27 +40,4 @@ func (f fieldRef) String() string {
 	}
 	slices.Reverse(steps)
 	return strings.TrimPrefix(strings.Join(steps, ""), ".")
-}
-
-// zeroTime is the text of the zero time.Time.
-const zeroTime = "0001-01-01T00:00:00Z"
-
-// isZero reports whether a decoded term is that of a zero value. A map whose keys are not all atoms
-// is no struct, so its keys are data.
-func isZero(stored any) bool {
-	switch t := stored.(type) {
-	case bool:
-		return !t
-	case int:
-		return t == 0
-	case float64:
-		return t == 0
-	case etf.Atom:
-		return t == "" || t == "nil" || t == "undefined"
-	case []byte:
-		return len(t) == 0 || string(t) == zeroTime
-	case term.Map:
-		return !slices.ContainsFunc(t, func(p term.Pair) bool { return atomName(p.Key) == "" || !isZero(p.Value) })
-	}
-	return isEmptyList(stored)
 }

@@ -5,14 +5,15 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/paxoskv/paxoskv/internal/base/termfmt"
 	"github.com/paxoskv/paxoskv/term"
 )
 
 // LoadVersion decodes a state that was stored with a version into the variable that v points to,
 // unless stored is nil. It runs the migrations of a valid schema once for each Codec.
 //
-// The error is term.ErrMisfit if the code would discard a stored value, or act on a zero in its
-// place.
+// The error is term.ErrMisfit if the code would discard or round a stored value, or act on a zero
+// in its place.
 func (c *Codec) LoadVersion(stored term.Raw, version uint64, s Schema, v any) (err error) {
 	t := reflect.TypeOf(v)
 	isVariable := t != nil && t.Kind() == reflect.Pointer
@@ -78,7 +79,7 @@ func (c *Codec) hasChecked(v any) bool {
 // code also writes all fields that this code has. So an absent one shows that a field was renamed
 // or moved, possibly to another struct.
 func (c *Codec) decodeAll(stored term.Raw, v any, m *merger, others ...reflect.Type) error {
-	if err := c.Decode(stored, v); err != nil {
+	if err := term.DecodeInto(stored, termfmt.Exact{Value: c.target(v)}); err != nil {
 		return err
 	}
 	m.mode = c.Mode

@@ -48,7 +48,7 @@ func (m *merger) surveyStruct(p *position, stored term.Map) (unknown fieldRef) {
 	}
 	fields, others := p.split(stored)
 	for _, pair := range others {
-		if m.keeps(p, pair) {
+		if m.keeps(p, pair) || !p.isLoadedElsewhere(pair) && m.mayBeRenamedPointer(p, fields, pair.Value) {
 			unknown = unknown.or(fieldRef{p, pair.Key})
 		}
 	}
@@ -70,13 +70,18 @@ func (m *merger) surveyStruct(p *position, stored term.Map) (unknown fieldRef) {
 	return unknown
 }
 
-// keeps reports whether a save keeps a stored field that the struct at p lacks. Code that has
-// loaded the field into another variable knows it, and drops it on purpose.
+// keeps reports whether a save keeps a stored field that the struct at p lacks.
 func (m *merger) keeps(p *position, field term.Pair) bool {
 	if atomName(field.Key) == structKey {
 		return true
 	}
-	return len(p.othersAt(termfmt.FieldName(field.Key))) == 0 && (!m.dropsZeros || !isZero(field.Value))
+	return !p.isLoadedElsewhere(field) && (!m.dropsZeros || !isZero(field.Value))
+}
+
+// isLoadedElsewhere reports whether the code has loaded a stored field into another variable. It
+// then knows the field, and drops it on purpose.
+func (p *position) isLoadedElsewhere(field term.Pair) bool {
+	return len(p.othersAt(termfmt.FieldName(field.Key))) > 0
 }
 
 // add records the form of a stored term. [] has none, because it is also the term of nil.
