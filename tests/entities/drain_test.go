@@ -17,7 +17,9 @@ var drainScenarios = []scenario{
 	{"drain: endless job", endlessJobMoves},
 	{"drain: endless direct job", interruptedJobIsLogged},
 	{"drain: long backlog", backlogMovesInOrder},
-	{"drain: paced sender", lastHostFinishesCastsOfFastSender},
+	{"drain: paced sender", lastHostKeepsCastsOfFastSender},
+	{"drain: late cast on last host", lastHostBeginsNoLateCast},
+	{"drain: deferred reply on last host", lastHostRunsCastsForDeferredReply},
 	{"drain: failing init", castsLeaveFailingHost},
 	{"drain: overlapping replies", drainEndsOverlappingCalls},
 }
@@ -168,12 +170,15 @@ func drainEndsOverlappingCalls(s *scene) {
 	require.Equal(s, fmt.Sprintf("{ok,%d}", count), result)
 }
 
-// The casts take longer than a drain, and no other host could run them.
-func lastHostFinishesCastsOfFastSender(s *scene) {
+// The sender is delayed once the casts would take half of the shutdown time. The drain runs some of
+// them, and stores the others.
+func lastHostKeepsCastsOfFastSender(s *scene) {
 	const casts = 50
 	s.begin(options{shutdown: handoverShutdown}, s.a)
-	id := s.slowEntity()
+	id, began := s.slowEntity(), time.Now()
 	s.repeat(s.caller, casts, s.request(opCast, id, "{each,[{sleep,200},bump]}")).returns("ok")
-	s.drain(s.a)
-	s.awaitRecord(id, fmt.Sprintf("{idle,%d}", casts))
+	require.Greater(s, time.Since(began), 2*time.Second, "the sender was not delayed")
+	s.stopHost(s.a)
+	s.join(s.b)
+	s.awaitCount(id, casts)
 }

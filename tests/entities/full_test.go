@@ -37,7 +37,7 @@ func TestFullCluster(t *testing.T) {
 				b: assigned.caller(t, s, "b", 2)}
 			play(t, nodes, []scenario{{"saves", savesOnFullCluster}, {"alarms", alarmsOnFullCluster}, {"messages", messagesOnFullCluster},
 				{"backlog", backlogOnFullCluster}, {"rejection", rejectionOnFullCluster}, {"casts", castsOnFullCluster},
-				{"adoption", adoptionOnFullCluster}})
+				{"adoption", adoptionOnFullCluster}, {"refused casts", lastHostRunsRefusedCasts}})
 		})
 	}
 }

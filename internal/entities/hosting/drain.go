@@ -21,7 +21,7 @@ const (
 	// serving: it serves until it has no cast and no unanswered call, as after a join.
 	serving drainPhase = iota
 	// closing, after a third of the shutdown time: it begins no call, so that overlapping calls
-	// come to an end, and hands its casts over if there is another host.
+	// come to an end. It hands its casts over, unless an unanswered call may depend on them.
 	closing
 	// hurrying, after three quarters: it waits for neither, because its chance to save matters
 	// more.
@@ -89,7 +89,8 @@ func (m *mandate) announceDrain(ctx context.Context) {
 	}
 }
 
-// enterPhase applies a phase to the moves that have begun. The last phase begins all others.
+// enterPhase applies a phase to the moves that have begun, and begins those of the instances with
+// queued casts. The last phase begins all others.
 func (m *mandate) enterPhase(phase drainPhase) {
 	h := m.host
 	h.mu.Lock()
@@ -99,7 +100,7 @@ func (m *mandate) enterPhase(phase drainPhase) {
 	}
 	m.phase, m.isCountingLosses = phase, phase == hurrying
 	for _, e := range m.entities {
-		if phase == hurrying || e.machine.IsLeaving() {
+		if phase == hurrying || e.machine.IsLeaving() || e.instance != nil && e.instance.queuedCasts > 0 {
 			e.step(lifecycle.Misplaced)
 		}
 		if phase == hurrying && e.instance != nil {

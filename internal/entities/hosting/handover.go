@@ -18,14 +18,17 @@ import (
 // the release of the record, so no newer request can start the successor and overtake them.
 
 // handsOverCasts reports whether the entity leaves with its casts, instead of handling them first.
-// It is called with the host's mutex held.
+// A cast that began late in a drain could be killed. It is called with the host's mutex held.
 func (e *hostedEntity) handsOverCasts() bool {
 	phase, isOwnedElsewhere := e.mandate.phase, e.owner != etf.Pid{}
-	return phase == hurrying || (phase == closing || isOwnedElsewhere) && e.belongsElsewhere()
+	if phase == hurrying || phase == closing && !e.hasRefusedCasts {
+		return true
+	}
+	return (phase == closing || isOwnedElsewhere) && e.belongsElsewhere()
 }
 
-// handOver passes on the casts in e.left, and releases the record. Casts that remain are lost. Like
-// the following methods of hostedEntity, it takes the mutex.
+// handOver passes on the casts in e.left, and releases the record, unless it takes them back. Casts
+// that remain are lost. Like the following methods of hostedEntity, it takes the mutex.
 func (e *hostedEntity) handOver(r *fenced.Record, to etf.Atom) {
 	if len(e.leftCasts()) == 0 {
 		_ = r.Release(to) // see Record.replaceOwner in fenced
@@ -44,7 +47,11 @@ func (e *hostedEntity) handOver(r *fenced.Record, to etf.Atom) {
 			_ = r.ReleaseWithCasts() // after an error, a pass finds the casts
 			return
 		}
-		if !adoptsFirst && !errors.Is(err, status.ErrIndeterminate) {
+		isRefused := !errors.Is(err, status.ErrIndeterminate)
+		if isRefused && e.takeCastsBack() {
+			return
+		}
+		if isRefused && !adoptsFirst {
 			adoption = e.sendCasts(maxEntityRequests, e.adoptRequest)
 		}
 	}
@@ -63,6 +70,20 @@ func (e *hostedEntity) leftCasts() []term.Raw {
 	h.mu.Lock()
 	defer h.unlock()
 	return e.left
+}
+
+// takeCastsBack queues the casts that the store has refused, if no other host can take them and the
+// drain still has time to run them. It does so only once.
+func (e *hostedEntity) takeCastsBack() bool {
+	h := e.mandate.host
+	h.mu.Lock()
+	defer h.unlock()
+	if e.mandate.phase != closing || e.hasRefusedCasts || e.isRemoved() || e.belongsElsewhere() {
+		return false
+	}
+	e.inherit(e.left)
+	e.left, e.hasRefusedCasts = nil, true
+	return true
 }
 
 func (e *hostedEntity) onCastsStored(count int) {

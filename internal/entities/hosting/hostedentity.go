@@ -33,9 +33,10 @@ type hostedEntity struct {
 	casts      queue
 	progressed bool
 	// left has the casts that this host will not run: those that it cannot decode, and from the
-	// release on all others. hasStoredCasts is set once a release has stored some.
-	left           []term.Raw
-	hasStoredCasts bool
+	// release on all others. hasStoredCasts is set once a release has stored some, and
+	// hasRefusedCasts once it has taken them back.
+	left                            []term.Raw
+	hasStoredCasts, hasRefusedCasts bool
 	// dismissals are the requests to stop or delete the entity.
 	dismissals []*attempt
 	overload   overload

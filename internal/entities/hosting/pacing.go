@@ -27,9 +27,9 @@ func (in *Instance) castDelay() time.Duration {
 	return 0
 }
 
-// acknowledgement returns the reply to a cast that is queued now. If a drain could not finish the
-// backlog, its value is a delay for the sender in milliseconds: calls wait behind the backlog, and
-// a crash loses it. A stalled instance requests no delay, because it may wait for the sender.
+// acknowledgement returns the reply to a cast that is queued now. If the backlog is long, its value
+// is a delay for the sender in milliseconds: calls wait behind the backlog, and a crash loses it.
+// A stalled instance requests no delay, because it may wait for the sender.
 func (in *Instance) acknowledgement() outcome {
 	times := &in.entity.times
 	excess := times.estimate(in.inbox.len()) - in.host.Shutdown/2

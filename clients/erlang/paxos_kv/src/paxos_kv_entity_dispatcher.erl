@@ -19,7 +19,7 @@
 %% - stay: nothing.
 %% - quiet: a moment without a callback, a cast or an unanswered call.
 %% - finish: the same, and the instance begins no further call or alarm.
-%% - hand_over: the same, but its casts can go to another host.
+%% - hand_over: the same, but it leaves its casts to the next host.
 %% - hurry: the end of the current callback.
 %% - exit: the exit of an instance that has the signal to stop.
 -type goal() :: stay | quiet | finish | hand_over | hurry | exit.

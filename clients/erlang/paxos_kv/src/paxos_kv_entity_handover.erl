@@ -6,13 +6,14 @@
 -export([new/0,
          set_urgency/2,
          adopted/2,
+         refused/1,
          classify/2,
          goal/3,
          start_link/4,
          is_in_progress/1,
          needs_restart/2,
          report_lost/3,
-         run/4]).
+         run/5]).
 
 -export_type([handover/0]).
 
@@ -23,6 +24,8 @@
 -record(handover, {
     %% How far a drain has advanced: see paxos_kv_entity_slot:move/2.
     urgency = none :: none | finish | hurry,
+    %% The slot has taken back casts that the store has refused.
+    is_refused = false :: boolean(),
     %% After an adopt, the slot waits until a deadline for the previous host to release the record.
     transfer = none :: none | {adopted, paxos_kv_retry:deadline()} | {sending, progress()}
 }).
@@ -56,10 +59,15 @@ set_urgency(Urgency, H) ->
 adopted({#{shutdown := Shutdown}, _}, H) ->
     H#handover{transfer = {adopted, paxos_kv_retry:deadline(Shutdown + ?RELEASE_MARGIN)}}.
 
+%% @doc Notes that the slot takes back the casts that its job has returned.
+-spec refused(handover()) -> handover().
+refused(H) ->
+    H#handover{is_refused = true}.
+
 %% @doc Returns what happens to the casts that a slot has without an instance.
 -spec classify(subject(), handover()) -> paxos_kv_entity_lifecycle:casts().
-classify(Subject, #handover{urgency = Urgency, transfer = Transfer}) ->
-    IsMovable = Urgency =:= hurry orelse (Urgency =:= finish andalso is_possible(Subject)),
+classify(Subject, #handover{urgency = Urgency, transfer = Transfer} = H) ->
+    IsMovable = Urgency =:= hurry orelse leaves_early(Subject, H),
     Now = erlang:monotonic_time(millisecond),
     case Transfer of
         _ when IsMovable ->
@@ -74,16 +82,20 @@ classify(Subject, #handover{urgency = Urgency, transfer = Transfer}) ->
 -spec goal(Default :: quiet | finish, subject(), handover()) -> paxos_kv_entity_dispatcher:goal().
 goal(Default, _, #handover{urgency = none}) ->
     Default;
-goal(_, Subject, #handover{urgency = Urgency}) ->
-    case Urgency =:= finish andalso is_possible(Subject) of
+goal(_, Subject, #handover{urgency = Urgency} = H) ->
+    case leaves_early(Subject, H) of
         true ->
             hand_over;
         false ->
             Urgency
     end.
 
+%% A cast that began late in a drain could be killed. That is better only than its certain loss.
+leaves_early(Subject, #handover{urgency = Urgency, is_refused = IsRefused}) ->
+    Urgency =:= finish andalso (not IsRefused orelse has_successor(Subject)).
+
 %% Whether another serving host may load the entity's state.
-is_possible({#{name := Name}, Id} = Subject) ->
+has_successor({#{name := Name}, Id} = Subject) ->
     paxos_kv_entity_table:successor(Name, Id, version(Subject)) =/= none.
 
 version({#{table := Table, version := Own}, Id}) ->
@@ -98,12 +110,14 @@ next_host({#{table := Table}, Id} = Subject) ->
             none
     end.
 
-%% @doc Starts a paxos_kv_job that passes on encoded casts, and releases the record.
+%% @doc Starts a paxos_kv_job that passes on encoded casts, and releases the record. It instead
+%% returns the casts, once, if neither the store nor a host takes them, and a drain still has time.
 -spec start_link(subject(), [binary()], release(), handover()) -> {pid(), handover()}.
 start_link(Subject, Casts, Release, Handover) ->
     Progress = atomics:new(2, []),
     ok = atomics:put(Progress, ?REMAINING, length(Casts) + count(?REMAINING, Handover)),
-    Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Casts, Release, Progress]),
+    MayReturn = Handover#handover.urgency =:= finish andalso not Handover#handover.is_refused,
+    Job = paxos_kv_job:start_link(?MODULE, run, [Subject, Casts, Release, Progress, MayReturn]),
     {Job, Handover#handover{transfer = {sending, Progress}}}.
 
 %% @doc Whether the slot has begun to pass on casts.
@@ -133,8 +147,9 @@ count(Index, #handover{transfer = {sending, Progress}}) ->
 count(_, _) ->
     0.
 
--spec run(subject(), [binary()], release(), progress()) -> released.
-run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress) ->
+-spec run(subject(), [binary()], release(), progress(), MayReturn :: boolean()) ->
+    released | {unstored, [binary()]}.
+run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress, MayReturn) ->
     Target = {Subject, version(Subject), paxos_kv_retry:deadline(Shutdown)},
     Store = fun(Left) -> store(Left, Subject, Release, Progress) end,
     Adopt = fun(Left) -> adopt(Left, Target, Progress) end,
@@ -153,8 +168,19 @@ run({#{shutdown := Shutdown}, _} = Subject, Casts, Release, Progress) ->
             paxos_kv_entity_report:log(Subject, unordered_casts, length(Left)),
             send_each(Left, Target, Progress),
             released;
+        {left, [_ | _] = Left} when MayReturn ->
+            return(Left, Subject, Release, Progress);
         _ ->
             release(Release)
+    end.
+
+return(Casts, Subject, Release, Progress) ->
+    case has_successor(Subject) of
+        true ->
+            release(Release);
+        false ->
+            ok = atomics:sub(Progress, ?REMAINING, length(Casts)),
+            {unstored, Casts}
     end.
 
 takes_stored_casts(none, _) ->

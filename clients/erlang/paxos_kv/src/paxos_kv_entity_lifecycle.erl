@@ -55,6 +55,8 @@
     move | misplaced | quiet |
     %% This precedes each other event.
     {casts, casts()} |
+    %% Replaces released if a hand_over has returned the casts, and has kept the record.
+    unstored |
     released | backoff_over | request | idle | {lost, Reason :: term()}.
 
 -type action() ::
@@ -227,6 +229,8 @@ in_phase(stopping, {exited, Reason}, #life{cause = Cause} = L) ->
     report(stopped, Reason, after_instance(Cause, L));
 in_phase(lost, {exited, Reason}, L) ->
     report(stopped, Reason, after_loss(L));
+in_phase(releasing, unstored, L) ->
+    claim(L);
 in_phase(releasing, released, #life{cause = {lost, Reason}} = L) ->
     {[{back_off, paxos_kv_entity_lock:retry_delay(Reason)}], L#life{phase = backoff}};
 in_phase(releasing, released, #life{cause = ordered} = L) ->

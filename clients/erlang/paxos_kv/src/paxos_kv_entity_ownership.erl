@@ -30,7 +30,8 @@
 -type event() ::
     %% From a job. interrupted: it has exited without a result, so its action has to be repeated.
     {claimed, paxos_kv_entity_record:claim(), StoredCasts :: [binary()]} |
-    {done, paxos_kv_entity_lifecycle:event()} | {interrupted, action()} |
+    {done, paxos_kv_entity_lifecycle:event()} | {unstored, Casts :: [binary()]} |
+    {interrupted, action()} |
     %% From the holder of the lock.
     locked | {lost, Reason :: term()} |
     none.
@@ -73,6 +74,8 @@ on_result({ok, Record}, O) ->
     on_result({ok, Record, []}, O);
 on_result({ok, Record, Casts}, O) ->
     {{claimed, Record, Casts}, note_record(Record, O)};
+on_result({unstored, _} = Unstored, O) ->
+    {Unstored, O};
 on_result({error, Reason}, O) ->
     {{done, {refused, {store, Reason}}}, O};
 on_result(Event, O) ->
