@@ -261,8 +261,7 @@ awaited_entity_outpaces_entity(Options) ->
     end,
     outpace(Start, Options).
 
-%% Returns whether a sender of slow casts is slowed down, so that the clean stop of the last host
-%% could finish them.
+%% Returns whether a sender of slow casts is slowed down, so that its backlog stays short.
 outpace(Start, Options) ->
     Kind = host(scripted_entity, Options#{shutdown => 200}),
     Handled = counters:new(1, []),
