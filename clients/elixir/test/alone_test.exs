@@ -50,7 +50,7 @@ defmodule PaxosKV.Client.AloneTest do
     erlang = [:paxos_kv, :paxos_kv_cached, :paxos_kv_config, :paxos_kv_names, :paxos_kv_singleton]
 
     for module <- [:paxos_kv_entity | erlang] ++ Application.spec(:paxos_kv_client, :modules),
-        module not in [Client.Store.Binary, Client.Store.Options],
+        module not in [Client.Isolate.Restarter, Client.Store.Binary, Client.Store.Options],
         {:docs_v1, _, _, _, text, _, parts} = Code.fetch_docs(module) do
       assert %{"en" => _} = text
 
