@@ -164,6 +164,11 @@ func (hosts entityHosts) wait(ctx context.Context, on *bucket.Store) error {
 		if err := on.Driver.Err(); err != nil || cause == "" {
 			return err
 		}
+		for _, host := range hosts {
+			if err := hosting.LockError(on, host.Name); err != nil {
+				return fmt.Errorf("%w: cannot host the kind %q: %w", ErrClosed, host.Name, err)
+			}
+		}
 		if time.Since(logged) >= waitLogInterval {
 			on.Driver.Logger().Warn("still waiting for the hosts of entities", "cause", cause)
 			logged = time.Now()

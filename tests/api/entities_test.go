@@ -234,5 +234,6 @@ func TestStartFailsIfHostCannotRun(t *testing.T) {
 	t.Parallel()
 	_, err := storetest.NewNetworkOfOne(t).TryStart(0, paxoskv.Size(1), paxoskv.Limits{Key: 32}, paxoskv.Entities(tallies))
 	require.ErrorIs(t, err, paxoskv.ErrClosed)
+	require.ErrorIs(t, err, paxoskv.ErrTooLarge)
 	require.ErrorContains(t, err, `kind "tallies"`)
 }

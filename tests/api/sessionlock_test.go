@@ -53,9 +53,9 @@ func TestStalledRequestFailsOnlyAfterUnlockByItsSession(t *testing.T) {
 			require.NoError(t, err)
 			lockAndUnlock(t, sessionLock(elsewhere, other, key))
 			lockAndUnlock(t, sessionLock(elsewhere, s, "another key"))
-			_, err = later.Acquire(t.Context(), "value")
+			since, err := later.Acquire(t.Context(), "value")
 			require.NoError(t, err)
-			require.NoError(t, lock.Unlock(t.Context(), 0))
+			require.NoError(t, lock.Unlock(t.Context(), since.Counter))
 		}
 	}
 }

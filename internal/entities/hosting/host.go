@@ -67,8 +67,8 @@ type Host struct {
 	receipts      receiptCount
 	// unloggedRefusals counts the calls of logRefusal since its last log line.
 	unloggedRefusals atomic.Int64
-	// loggedLockError is the last error that backOffAfter has logged. Only run uses it.
-	loggedLockError string
+	// lockError is the lasting error of the attempts to get the host key, until one succeeds.
+	lockError atomic.Pointer[error]
 
 	// mu protects the following fields, and those of the mandate, its hosted entities, their
 	// instances, and all attempts.

@@ -75,6 +75,9 @@ func (h *Host) awaitBucket(ctx context.Context) (b *bucket.Bucket, _ error) {
 func (h *Host) lock(value etf.Term) (*hostKey, error) {
 	for {
 		k, err := h.tryLock(value)
+		if err == nil {
+			h.lockError.Store(nil)
+		}
 		if err == nil || !h.backOffAfter(err) {
 			return k, err
 		}
@@ -89,8 +92,7 @@ func (h *Host) backOffAfter(err error) bool {
 	if !isLasting || errors.Is(err, status.ErrIndeterminate) || h.active.Err() != nil || h.store.Driver.IsStopped() {
 		return sleep.Jittered(h.active, lifecycle.MinDelay)
 	}
-	if text := err.Error(); text != h.loggedLockError {
-		h.loggedLockError = text
+	if last := h.lockError.Swap(&err); last == nil || (*last).Error() != err.Error() {
 		h.log().Error("cannot run instances on this node", "err", err)
 	}
 	if h.singleton {

@@ -14,15 +14,30 @@ func IsKind(child gen.SupervisorChildSpec) bool {
 	return ok && !f.spec.singleton && f.spec.label == child.Name
 }
 
+// latestHost returns the last host of a kind that has started on a node. Its field host may be nil.
+func latestHost(store *bucket.Store, kind string) registered {
+	r := bucket.Shared[registry](store)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.latest[kind]
+}
+
+// LockError returns why the host of a kind cannot get its key, unless waiting may help.
+func LockError(store *bucket.Store, kind string) error {
+	if h := latestHost(store, kind).host; h != nil {
+		if err := h.lockError.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
 // WhyNotReady returns what the host of a kind on a node still has to do, or "" if it is ready.
 //
 // It covers only the steps that a host completes by itself. One that cannot get its key is ready
 // once it routes, because the remedy may need the program to run, or its deploy to continue.
 func WhyNotReady(store *bucket.Store, kind string) string {
-	r := bucket.Shared[registry](store)
-	r.mu.Lock()
-	latest := r.latest[kind]
-	r.mu.Unlock()
+	latest := latestHost(store, kind)
 	h := latest.host
 	if h == nil || h.active.Err() != nil {
 		return "its host is not running"
@@ -33,6 +48,9 @@ func WhyNotReady(store *bucket.Store, kind string) string {
 		return "its host has not read the host keys yet"
 	case h.child == nil, h.knowsOwnKey(known), h.canOnlyRoute(known):
 		return ""
+	}
+	if err := LockError(store, kind); err != nil {
+		return "its host cannot get its key: " + err.Error()
 	}
 	return "its host waits for its key, which needs direct connections to a quorum"
 }
