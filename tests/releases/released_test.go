@@ -123,8 +123,8 @@ func TestReleasedClientsPassTheirTests(t *testing.T) {
 	require.NotContains(t, said, "left out")
 }
 
-// Dashboards and alerts go on: each metric has its name and labels. The page that lists them is
-// tested against the server.
+// Dashboards and alerts go on: each metric has its name and labels, unless it has an upgrade step.
+// The page that lists them is tested against the server.
 func TestReleasedMetricsKeepNamesAndLabels(t *testing.T) {
 	metrics := func(t *testing.T, r release.Release) []string {
 		page := r.Read(t, "docs/reference/metrics.md")
@@ -134,5 +134,12 @@ func TestReleasedMetricsKeepNamesAndLabels(t *testing.T) {
 	r := release.Build(t)
 	old := metrics(t, r)
 	require.Greater(t, len(old), 20)
-	require.Subset(t, metrics(t, release.Current()), old)
+	_, steps, _ := strings.Cut(release.Current().Read(t, "CHANGELOG.md"), "\n## Unreleased\n")
+	_, steps, _ = strings.Cut(steps, "\n### Upgrade steps\n")
+	steps, _, _ = strings.Cut(steps, "\n#")
+	kept := slices.DeleteFunc(old, func(metric string) bool {
+		name, _, _ := strings.Cut(strings.Trim(metric, "`"), "{")
+		return strings.Contains(steps, "`"+name+"`")
+	})
+	require.Subset(t, metrics(t, release.Current()), kept)
 }
