@@ -84,7 +84,7 @@ replies() ->
        end},
      #{name => "save before the reply",
        want => done,
-       repeatable => {[keyed], "Save in a call", [killed]},
+       repeatable => {[keyed], "Save in a call", [{error, indeterminate}]},
        run => fun(S) ->
            call(S, fun(_, []) ->
                midway(S),
