@@ -57,7 +57,7 @@ const requestHelpers = `
 
 // requestFixture binds the variables of the page's requests. Key and Name are unused.
 const requestFixture = `
-	Key = {key, erlang:unique_integer()}, Name = Key, Prefix = {key}, Watched = [Key], Value = value, Term = term, Bucket = jobs,
+	Key = {key, erlang:unique_integer()}, Name = Key, Prefix = {key}, Watched = [Key], KeyList = [Key], Value = value, Term = term, Bucket = jobs,
 	ResultKey = {result, Key}, Known = none, Steps = [{set, Key, Value}], Id = <<"backup">>,
 	Pid = self(), Node = node(), Member = Store, Stopping = [Store], Registration = Idle(), Pids = [Registration],
 	Ms = 20000, TtlMs = 7200000, UntilMs = os:system_time(millisecond) + 3600000, Size = 3, Token = 1, After = 0, Count = 10, Cursor = <<>>,
@@ -82,7 +82,7 @@ var replyGuards = map[string]string{
 	"LeftMs": "X > 3000000, X =< 3600000", "Counter": "is_integer(X)", "SystemTimeUs": "abs(X - Now) < 60000000", "Configuration": "is_binary(X)", "Text": "is_binary(X)",
 	"LowerUs": "is_integer(X)", "UpperUs": "X > 0",
 	"Deleted": "is_integer(X)", "Kept": "X > 0", "Keys": "is_list(X)", "Entries": "tuple_size(hd(X)) =:= 4", "Next": "is_binary(X) orelse X =:= done", "Map": "map_size(X) > 0",
-	"Saved": "is_list(X)", "Outdated": "is_list(X)",
+	"Revs": "X =:= [Rev]", "Saved": "is_list(X)", "Outdated": "is_list(X)",
 	"Records": "length(X) =:= 3, tuple_size(hd(X)) =:= 2", "Kinds": `tuple_size(hd(X)) =:= 2`, "Nodes": "length(X) =:= 3, hd(X) =:= Store",
 	"Capabilities": "is_atom(hd(X))", "Reason": "X =:= erased", "Other": "X =:= Registration", "Phase": "X =:= running", "Depends": "is_boolean(X)",
 }

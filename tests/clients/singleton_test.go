@@ -46,8 +46,8 @@ func runs(t *testing.T, all []*beam.Node) (one *beam.Node, others []*beam.Node) 
 }
 
 // A singleton moves when its node is killed, and when the supervisor of its node stops
-// it. All nodes can find it, and its revs grow. When it crashes it is restarted on the
-// same node.
+// it. All nodes can find it, and its revs grow. After a crash it starts again, on any
+// node.
 func TestSingletonFailsOver(t *testing.T) {
 	beam.Need(t, beam.Erlang)
 	t.Parallel()
@@ -62,9 +62,11 @@ func TestSingletonFailsOver(t *testing.T) {
 			beam.AwaitEval(t, e, found, rev)
 		}
 		require.Equal(t, "true", one.Eval("%s > %s", rev, before), "a fencing token")
-		require.Equal(t, "asked", one.Eval("Old = whereis(single), try gen_server:call(single, crash) catch exit:{R, _} -> R end"))
-		beam.AwaitEval(t, one, "whereis(single) =/= Old andalso single:here()", rev)
-		before, all = rev, others
+		require.Equal(t, "asked", one.Eval("try gen_server:call(single, crash) catch exit:{R, _} -> R end"))
+		one, others = runs(t, all)
+		restarted := one.Eval("single:here()")
+		require.Equal(t, "true", one.Eval("%s > %s", restarted, rev), "a fencing token")
+		before, all = restarted, others
 		if len(others) == 2 {
 			one.Kill()
 		} else {

@@ -17,7 +17,7 @@ handle_call({act, #{note := Note, crashes := Crashes} = Action}, _, {Id, _} = S)
     case {counter:is_on({handler_fails, Label}), counter:is_on({handler_missing, Label}), Action} of
         {true, _, _} -> {reply, {error, {failed, <<"no_database">>}}, S};
         {_, true, _} -> {reply, {error, unknown_request}, S};
-        {_, _, #{rejects := true}} -> {reply, paxos_kv_entity:reject(declined), S};
+        {_, _, #{rejects := true}} -> {reply, reject(declined), S};
         _ ->
             try
                 act(Action, S)
@@ -61,3 +61,11 @@ add_note(Note, #{notes := Notes} = State) -> State#{notes := list(Notes) ++ [Not
 %% Go encodes a nil slice as nil.
 list(nil) -> [];
 list(List) -> List.
+
+%% The tests of upgrades also run this module on the last release, where any error rejects.
+reject(Reason) ->
+    {module, _} = code:ensure_loaded(paxos_kv_entity),
+    case erlang:function_exported(paxos_kv_entity, reject, 1) of
+        true -> paxos_kv_entity:reject(Reason);
+        false -> {error, Reason}
+    end.
