@@ -24,7 +24,7 @@ read(Keys) ->
     case request(query, {revs, Keys, []}, []) of
         {ok, Revs} ->
             lists:map(fun to_result/1, Revs);
-        %% Nodes before release 0.8 lack the request. Any other error may concern only one key.
+        %% Nodes of release 0.7 lack the request. Any other error may concern only one key.
         {error, _} ->
             paxos_kv_entity_parallel:map(fun read_one/1, Keys)
     end.
