@@ -528,7 +528,7 @@ message(Name, Id, Request) ->
 %%
 %% The receiver gets Request as a call, and consumes the message with its first save or its reply.
 %% The message repeats with a backoff if, before a save, the callback crashes, or replies `error' or
-%% a tuple that begins with `error'. To refuse a message for good, reply with reject/1.
+%% a tuple that begins with `error'. To end a message instead, reply with reject/1.
 -spec message(atom(), id(), term(), message_options()) -> {ticket(), message()}.
 message(Name, Id, Request, Options) when is_map(Options) ->
     message(Name, Id, Request, maps:to_list(Options));

@@ -216,7 +216,7 @@ log(_, _, _) ->
     ok.
 
 advice(Reply) when Reply =:= error; element(1, Reply) =:= error ->
-    "; to refuse a message for good, reply with paxos_kv_entity:reject/1";
+    "; to end a message instead, reply with paxos_kv_entity:reject/1";
 advice(_) ->
     "".
 

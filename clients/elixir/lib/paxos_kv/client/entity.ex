@@ -376,7 +376,7 @@ defmodule PaxosKV.Client.Entity do
 
   The receiver gets `request` as a call, and consumes the message with its first save or its reply.
   The message repeats with a backoff if, before a save, the callback crashes, or replies `:error` or
-  a tuple that begins with `:error`. To refuse a message for good, reply with `reject/1`.
+  a tuple that begins with `:error`. To end a message instead, reply with `reject/1`.
   """
   @spec message(atom, id, term, at: time | DateTime.t(), follows: tickets) :: {ticket, message}
   def message(name, id, request, options \\ []),
