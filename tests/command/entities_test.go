@@ -40,6 +40,8 @@ type tallyHost interface {
 	read(kind, id string) (count int, token uint64)
 	// stop makes an instance exit normally.
 	stop(kind, id string)
+	// requireStale requires that a read finds a stale instance.
+	requireStale(kind, id string)
 	// running returns the number of instances, without a request to any.
 	running(kind string) int
 }
@@ -133,6 +135,11 @@ func (h *goHost) call(kind, id string, request etf.Atom, reply any) {
 func (h *goHost) add(kind, id string)  { h.call(kind, id, "add", nil) }
 func (h *goHost) stop(kind, id string) { h.call(kind, id, "stop", nil) }
 
+func (h *goHost) requireStale(kind, id string) {
+	err := h.kinds[kind].Call(apptest.Context(h.t), h.node, id, etf.Atom("count"), nil)
+	require.ErrorIs(h.t, err, paxoskv.ErrIndeterminate)
+}
+
 func (h *goHost) read(kind, id string) (count int, token uint64) {
 	h.call(kind, id, "count", &count)
 	h.call(kind, id, "token", &token)
@@ -176,6 +183,10 @@ func (h erlangHost) number(text string) int {
 func (h erlangHost) add(kind, id string)     { h.call(kind, id, "add") }
 func (h erlangHost) stop(kind, id string)    { h.call(kind, id, "{stop, normal}") }
 func (h erlangHost) running(kind string) int { return h.number(h.Eval("tally:local(%s)", kind)) }
+
+func (h erlangHost) requireStale(kind, id string) {
+	require.Equal(h.t, "{error,indeterminate}", h.Eval("paxos_kv_entity:call(%s, <<%q>>, count, 60000)", kind, id))
+}
 
 func (h erlangHost) read(kind, id string) (int, uint64) {
 	return h.number(h.call(kind, id, "count")), uint64(h.number(h.call(kind, id, "{run, fun paxos_kv_entity:token/0}")))
@@ -251,12 +262,11 @@ func TestEntitiesStartAgainAfterRestore(t *testing.T) {
 			require.Greater(t, token, e.token, e.id)
 		}
 
-		// A running instance keeps its memory after an overwrite, but can no longer change the
-		// record.
+		// An overwrite makes a running instance stale, so it can neither save nor reply.
 		h.add(remembered, "alice")
 		_, before := h.read(remembered, "alice")
 		cluster.OnFirst(t, c, 0, backup, "restore", "--overwrite")
-		h.stop(remembered, "alice")
+		h.requireStale(remembered, "alice")
 		expect.Eventually(t, "the successor has the restored state", func() bool {
 			count, token := h.read(remembered, "alice")
 			return count == 1 && token > before
