@@ -56,14 +56,14 @@ func TestSingletonFailsOver(t *testing.T) {
 	const found = "gen_server:call({via, paxos_kv_singleton, single}, rev)"
 	before := "{0,<<>>,0}"
 	for len(all) > 1 {
-		one, others := runs(t, all)
+		one, _ := runs(t, all)
 		rev := one.Eval("single:here()")
 		for _, e := range all {
 			beam.AwaitEval(t, e, found, rev)
 		}
 		require.Equal(t, "true", one.Eval("%s > %s", rev, before), "a fencing token")
 		require.Equal(t, "asked", one.Eval("try gen_server:call(single, crash) catch exit:{R, _} -> R end"))
-		one, others = runs(t, all)
+		one, others := runs(t, all)
 		restarted := one.Eval("single:here()")
 		require.Equal(t, "true", one.Eval("%s > %s", restarted, rev), "a fencing token")
 		before, all = restarted, others
