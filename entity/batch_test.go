@@ -78,14 +78,16 @@ func (c waitSignal) Done() <-chan struct{} {
 type pending func() (string, error)
 
 // queue returns when the entity a has a call with a script.
-func (b *batching) queue(s script) pending {
+func (b *batching) queue(s script) pending { return b.queueWith(b.play, s) }
+
+func (b *batching) queueWith(call entity.Method[int64, string], s script) pending {
 	queued, done := make(chan struct{}), make(chan struct{})
 	ctx := waitSignal{apptest.Context(b.t), sync.OnceFunc(func() { close(queued) })}
 	var text string
 	var err error
 	go func() {
 		defer close(done)
-		text, err = b.play(ctx, b.Node(0), "a", b.register(s))
+		text, err = call(ctx, b.Node(0), "a", b.register(s))
 	}()
 	expect.Receive(b.t, "the call is queued", queued)
 	return func() (string, error) {
@@ -177,7 +179,8 @@ func TestNoReplyPrecedesItsSave(t *testing.T) {
 	t.Parallel()
 	b := startBatching(t, paxoskv.Limits{})
 	first, save := b.holdSave()
-	calls := []pending{first, b.queue(appendText("")), b.queue(rejectAfterChange), b.handled(appendText("b"))}
+	unconfirmed := b.queueWith(b.play.Stale, appendText("")) // only the save delays its reply
+	calls := []pending{first, unconfirmed, b.queue(appendText("")), b.queue(rejectAfterChange), b.handled(appendText("b"))}
 	b.replaceRecord(note{Text: "successor"})
 	save.open()
 	for _, call := range calls {
