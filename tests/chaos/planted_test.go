@@ -125,7 +125,7 @@ var mutants = map[string]mutant.Mutant{
 `}},
 		[]string{"-entities", "-faults=pause", "-time=60s", "-every=2s"}, lostIncrement + "|" + staleToken},
 	"a batched call that replies before the save": {
-		[]overlay.Edit{{File: "internal/entities/hosting/groupcommit.go", Old: "t.join(r, state, confirms) {\n", New: "t.join(r, state, confirms) && state == nil {\n"}},
+		[]overlay.Edit{{File: "internal/entities/hosting/groupcommit.go", Old: "t.join(r, state) {\n", New: "t.join(r, state) && state == nil {\n"}},
 		[]string{"-entities", "-faults=slow"}, "a reply has preceded its save"},
 	"a reply without a save that is not confirmed": {
 		[]overlay.Edit{{File: "internal/entities/hosting/fenced/confirm.go", Old: "return e != nil && e.after > t", New: "return e != nil"}},
